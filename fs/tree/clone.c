@@ -19,7 +19,7 @@ static void report(struct clone *clone, const char *path, mode_t kind, const str
 
 /* ---- tasks ---- */
 
-/* Directories come first, because other tasks wait for them. */
+/* Queues a task to run. Directories go to the front, because other tasks wait for them. */
 static void make_ready(struct task *task)
 {
     if (S_ISDIR(task->kind))
@@ -48,7 +48,8 @@ static struct task *task_new(struct clone *clone, const struct walk_step *step)
     return task;
 }
 
-/* Drops one hold. After the last, a directory runs once more, and any other task is freed. */
+/* Drops a reference to the task. After the last, an open directory is queued to get its attributes,
+ * and any other task is freed. */
 static void task_release(struct task *task)
 {
     while (task != NULL && --task->holds == 0) {
@@ -154,7 +155,7 @@ static void take_step(struct clone *clone, const struct walk_step *step)
         task_new(clone, step);
 }
 
-/* Returns true if it has taken a step. */
+/* Handles the next step of the source's walk. Returns false if the walk must wait or has ended. */
 static bool walk_on(struct clone *clone)
 {
     if (clone->walk == CLONE_HAS_WALKED || clone->unfinished >= UNFINISHED_MAX)

@@ -13,7 +13,7 @@ struct clone_totals {
     uint64_t names, bytes;
 };
 
-/* Paths in the callbacks are below `from`, which is "". */
+/* The arguments of clone_start(). Paths in the callbacks are relative to `from`. */
 struct clone_options {
     struct vfs *source; /* usually shows a snapshot */
     struct vfs_path from;
@@ -27,9 +27,10 @@ struct clone_options {
     /* Runs for each entry that was not copied, or not all of it; `kind` is its S_IFMT. Returns
      * false to end the clone. */
     bool (*on_failure)(void *arg, const char *path, mode_t kind, const struct reply *failure);
-    /* Runs for each topmost directory that may have transient files. Likewise; may be NULL. */
+    /* Runs for each topmost directory whose files automatic snapshots may omit. Returns false to
+     * end the clone. May be NULL. */
     bool (*on_transient)(void *arg, const char *path);
-    /* Runs after each step. Likewise. */
+    /* Runs after each step. Returns false to end the clone. */
     bool (*on_progress)(void *arg);
     /* Runs when no call is in progress any more. `is_whole`: no callback has ended the clone. */
     void (*done)(void *arg, bool is_whole);
@@ -38,8 +39,7 @@ struct clone_options {
 
 void clone_start(const struct clone_options *options);
 
-/* Returns what a copy takes over from `inspected`, a reply of vfs_inspect(), and borrows from it.
- */
+/* Returns the attributes for a copy of a file. They borrow from its vfs_inspect() reply. */
 struct vfs_attributes clone_attributes(const struct reply *inspected);
 
 #endif

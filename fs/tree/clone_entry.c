@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Each of these has up to 64 requests of its own in flight, or data where it cannot share. */
+/* Few large files are copied at once: each has up to 64 requests, or unshared data, in flight. */
 enum { LARGE_FILE_SIZE = 1 << 20, LARGE_FILES_MAX = 4 };
 
 struct vfs_attributes clone_attributes(const struct reply *inspected)
@@ -69,7 +69,7 @@ static void fail_with(struct task *task, const struct reply *failure)
     task_end(task, failure);
 }
 
-/* Returns true if the call has failed, and has then ended the task. */
+/* If `result` is an error or has skipped an extended attribute, fails the task and returns true. */
 static bool has_failed(struct task *task, const struct vfs_result *result)
 {
     struct reply failure = {0};
@@ -93,7 +93,7 @@ static void task_on_done(void *arg, const struct vfs_result *result)
         task_end(arg, NULL);
 }
 
-/* Returns true if the space of the table of links has failed, and has then ended the task. */
+/* If the temporary file of the hard link table has failed, fails the task and returns true. */
 static bool links_have_failed(struct task *task)
 {
     const struct scratch *scratch = task->clone->options.links->scratch;
@@ -114,7 +114,7 @@ static struct slice link_key(const struct task *task)
     return BYTES_OF(task->inspected.attr.st_ino);
 }
 
-/* The value in the table of links is the FILEID of the first copy, followed by its path. */
+/* Ends the task. For a file with hard links, first saves the copy's FILEID and path in `links`. */
 static void task_on_created(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
@@ -162,7 +162,8 @@ static void journal_store(struct clone *clone)
     buf_free(&notes);
 }
 
-/* A file record is put before the name that refers to it, so a crash may leave it without one. */
+/* Adds the task's FILEID to the clone's journal, if it has one, and calls `next`. A file record is
+ * stored before its name, so a crash may leave an orphan. */
 static void note_file(struct task *task, waitq_fn *next)
 {
     struct clone *clone = task->clone;
@@ -231,7 +232,7 @@ static void file_on_copied(void *arg, const struct vfs_result *result)
         file_end_data(task);
 }
 
-/* Holes are skipped here, because one copy covers at most 1 GiB of them. */
+/* Copies from the offset that SEEK_DATA has found. One copy would skip at most 1 GiB of holes. */
 static void file_on_data_found(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
@@ -310,8 +311,8 @@ static void link_make(void *arg, int error)
                  target_of(task), VFS_EXCLUSIVE, task_on_done, task);
 }
 
-/* Returns false if this task is to make the first copy of its file. The links to one file are made
- * one at a time, because each changes its record. */
+/* Starts a hard link to the file's first copy, or returns false if this task must make that copy.
+ * Links to one file are made one at a time, because each changes its record. */
 static bool link_to_first_copy(struct task *task)
 {
     struct clone *clone = task->clone;

@@ -59,9 +59,9 @@ struct clone {
 };
 
 /* ---- clone.c ---- */
-/* Frees the slot of a task that has run. `failure` is NULL after a success. */
+/* Ends a running task, so that another can start. `failure` is NULL after a success. */
 void task_end(struct task *task, const struct reply *failure);
-/* Frees the slot of a task, which runs again after `first` has ended. */
+/* Suspends a running task, and starts it again after the task `first` has ended. */
 void task_wait_for(struct task *task, struct task *first);
 
 /* ---- clone_entry.c ---- */

@@ -1,4 +1,4 @@
-/* A clone that appears at once; see copy.h. */
+/* Copies a tree so that it appears atomically; see copy.h. */
 #include "tree/copy.h"
 
 #include "base/state_table.h"
@@ -189,7 +189,7 @@ static void copying_publish(struct copying *copy)
                          in_parent(copy, copy->options.path), publish_on_renamed, copy);
 }
 
-/* A node finishes what these steps have left. */
+/* Ends the copy. Ignores an error of the cleanup, which a storage node finishes later. */
 static void copying_on_cleaned_up(void *arg, int error, const char *why)
 {
     (void)error;

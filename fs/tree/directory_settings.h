@@ -4,7 +4,8 @@
 
 #include "tree/trash_claim.h"
 
-/* `files` are FILEIDs, and must last until `done`. A list that cannot be decoded is left alone. */
+/* Removes the quotas and storage classes of the directories with the FILEIDs `files`, which must
+ * last until `done`. A list of quotas or classes that cannot be decoded is left alone. */
 void directory_settings_drop(const struct store_face *face, const struct toystore_op *files,
                              size_t count, tree_done_fn *done, void *arg);
 

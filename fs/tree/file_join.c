@@ -8,7 +8,7 @@ struct slice op_key_of(struct op_key *room, const struct toystore_op *op)
     return slice_of(room->bytes, sizeof room->bytes);
 }
 
-/* Files that one session has created in a row sort in that order, and so need no merge. */
+/* Adds `number` under the key `file`, encoded so that a session's files sort in creation order. */
 static void add(struct sorter *sorter, const struct toystore_op *file, uint32_t number)
 {
     struct op_key key;

@@ -21,11 +21,11 @@ struct file_match {
 };
 
 void file_join_init(struct file_join *join, struct scratch *scratch);
-/* Gives a file a value. Of several values for one file, the first counts. */
+/* Adds a FILEID and its value to the lookup table. Of several values for one, the first counts. */
 void file_join_offer(struct file_join *join, const struct toystore_op *file, uint32_t value);
-/* Asks for the value of a file on behalf of `entry`. */
+/* Queues a lookup of `file`, whose value file_join_next() returns together with `entry`. */
 void file_join_want(struct file_join *join, const struct toystore_op *file, uint32_t entry);
-/* Ends the offers and requests. */
+/* Performs the queued lookups. Call it after the last file_join_offer() and file_join_want(). */
 void file_join_seal(struct file_join *join);
 /* Returns the next entry whose file has a value, in ascending order. After the last one, frees the
  * join and returns false. */

@@ -8,10 +8,10 @@
 
 enum { JOURNAL_SIZE_MAX = 512 * 1024 };
 
-/* As internal_record_read(). */
+/* Reads the pending cleanups of tree `id`, and calls `done` as internal_record_read() does. */
 void journal_read(const struct store_face *face, uint64_t id, internal_record_done_fn *done,
                   void *arg);
-/* Durably replaces the journal by a copy of `notes`. No notes delete it. */
+/* Durably replaces the journal of tree `id` by a copy of `notes`; deletes it if they are empty. */
 void journal_write(const struct store_face *face, uint64_t id, struct slice notes,
                    internal_record_done_fn *done, void *arg);
 

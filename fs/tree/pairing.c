@@ -4,7 +4,7 @@
 #include "fs/core/store/keys.h"
 #include "tree/file_join.h"
 
-/* Returns the entry of `to` that has the name of `entry`, in the partner of its directory. */
+/* Returns the entry of `to` with the name of `entry`, in the directory paired with its parent. */
 static uint32_t find_same_name(const struct tree *from, uint32_t entry, const struct tree *to,
                                const struct entry_map *partners)
 {

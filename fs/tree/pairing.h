@@ -7,13 +7,13 @@
 
 /* Maps each entry of `from` to the entry of `to` that has its path. */
 struct entry_map pair_by_path(const struct tree *from, const struct tree *to);
-/* Maps each entry of `from` to the primary of the object of `to` that has its FILEID and its kind,
- * and the top to the top. Both trees are of one store. Where several objects have that FILEID, the
- * one with the same name in the same directory comes first. */
+/* Maps each entry of `from` to the first name in `to` of the file with its FILEID and type, and the
+ * root to the root. Both trees are of one store. If several files have that FILEID, prefers the one
+ * with the same name in the same directory. */
 struct entry_map pair_by_file(const struct tree *from, const struct tree *to);
-/* Maps each primary of `new` to the primary of `old` that it continues, so that no two have the
- * same. That is the one with its FILEID, or else a directory that it has replaced. The entries that
- * `excluded` (or NULL) maps to something continue nothing. */
+/* Maps each file of `new` to its earlier state in `old`, one to one and by their first names: the
+ * file with its FILEID, or else a directory that it has replaced. Entries that are in the map
+ * `excluded` (or NULL) stay unpaired. */
 struct entry_map pair_with_earlier(const struct tree *new, const struct tree *old,
                                    const struct entry_map *excluded);
 

@@ -229,7 +229,7 @@ static void rest_on_timer(void *arg)
     reap_move_on(reap, reap->pass == PASS_WALKS ? REAP_FILL : REAP_CLOSE);
 }
 
-/* A paced reaper rests for as long as it has worked. */
+/* Ends a batch of deletions. With `is_paced`, pauses for as long as the batch took, up to 10 s. */
 static void reap_rest(struct reap *reap)
 {
     enum { REST_MAX_MS = 10000 };
@@ -247,7 +247,7 @@ static void close_on_timer(void *arg)
     reap_move(arg, REAP_RECOVER);
 }
 
-/* Returns false if the walker still has calls in progress. */
+/* Stops and frees the walker. Returns false, without freeing it, while it has calls in progress. */
 static bool close_walker(struct reap *reap)
 {
     const struct walk_step *step = NULL;
@@ -261,7 +261,8 @@ static bool close_walker(struct reap *reap)
     return true;
 }
 
-/* Only a pass that finds no top proves that the tree is gone: a late create can bring it back. */
+/* Ends a pass over the tree, and schedules another unless the deletion is over. Only a pass that
+ * finds no root proves that the tree is gone: a late create can bring it back. */
 static void reap_close(struct reap *reap)
 {
     if (reap->walker != NULL && !close_walker(reap))

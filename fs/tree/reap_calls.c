@@ -37,8 +37,8 @@ void reap_items_clear(struct items *items)
         reap_item_free(items->at[--items->count]);
 }
 
-/* Items of different depths do not overlap, because a directory depends on its parent or on its
- * entries. Nothing is done below a directory that is not known to be in the trash. */
+/* Starts calls for the next items, up to reap->window and one depth at a time, since parents and
+ * entries depend on each other. Skips items whose directory is not known to be in the trash. */
 static void start_calls(struct reap *reap)
 {
     while (reap->next_item < reap->items->count && reap->calls < reap->window &&
@@ -67,8 +67,8 @@ void reap_call_for_each(struct reap *reap, const struct items *items, item_fn *s
     start_calls(reap);
 }
 
-/* Nodes commit a long queue in large batches, which cost less per name. But the queue of a slow
- * disk must neither delay other clients for long, nor outlast the deadline of a request. */
+/* Adjusts the limit on concurrent calls to the latency `call_ns`. A long queue commits in cheaper
+ * batches, but on a slow disk it must neither delay other clients nor make requests time out. */
 static void adapt_window(struct reap *reap, uint64_t call_ns)
 {
     bool is_slow = call_ns > CALL_TARGET_MS * 1000000ull;

@@ -97,7 +97,7 @@ static inline bool reap_is_in_place(const struct reap *reap)
 
 /* ---- reap.c ---- */
 
-/* Reports the progress, and returns true unless the pass must end early. */
+/* Calls `on_progress`, and returns true unless this pass over the tree must end early. */
 bool reap_goes_on(struct reap *reap);
 /* Enters `state`, or CLOSE if the pass must end early. */
 void reap_move_on(struct reap *reap, unsigned state);
@@ -117,7 +117,8 @@ void reap_items_clear(struct items *items); /* frees the items */
 /* Runs `start` for the items in their order, and enters `next_state` once all calls have ended. */
 void reap_call_for_each(struct reap *reap, const struct items *items, item_fn *start,
                         unsigned next_state);
-/* Must end the callback of each call that `start` has begun. It may free the item. */
+/* Counts the item's call as ended, and starts further ones. Must come last in the callback of each
+ * call from reap_call_for_each(), because it may free the item. */
 void reap_call_end(struct item *item);
 
 /* ---- reap_round.c: each enters the state of its name ---- */

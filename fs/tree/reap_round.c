@@ -60,7 +60,7 @@ void reap_flag(struct reap *reap)
 
 /* ---- NOTE, JOURNAL, UNLINK and SETTLE ---- */
 
-/* A file that is corrupt gets no note, and is deleted all the same. */
+/* Adds a file's cleanup record to the journal if it fits. A corrupt file is deleted without one. */
 static void note_on_read(void *arg, const struct vfs_result *result)
 {
     struct item *item = arg;
@@ -90,7 +90,7 @@ void reap_note(struct reap *reap)
     reap_call_for_each(reap, &reap->files, note_item, REAP_JOURNAL);
 }
 
-/* On a full disk, freeing space matters more than what a crash would leave to a repair. */
+/* Goes on to unlink the files, even if a full disk has refused the journal: that frees space. */
 static void journal_on_stored(void *arg, int error, const char *why, struct slice value)
 {
     (void)value;
@@ -140,7 +140,7 @@ void reap_settle(struct reap *reap)
 
 /* ---- SETTINGS and RMDIR ---- */
 
-/* A list that cannot be changed must not keep the space in use. */
+/* Goes on to remove the directories, even if a full disk keeps their quotas and classes listed. */
 static void settings_on_dropped(void *arg, int error, const char *why)
 {
     if (error < 0 && error != -ENOSPC)

@@ -5,7 +5,7 @@
 #include "base/scratch.h"
 #include "wire/cursor.h"
 
-/* Starts zeroed, except for `scratch`. */
+/* A growing byte buffer that can spill to disk. Starts zeroed, except for `scratch`. */
 struct scratch_buf {
     struct scratch *scratch;
     struct scratch_array array;

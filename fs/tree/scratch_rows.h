@@ -35,7 +35,7 @@ struct entry_map {
 };
 
 struct entry_map entry_map_new(struct scratch *scratch);
-/* Returns TREE_NONE for TREE_NONE. */
+/* Returns the value of `entry`, or TREE_NONE if it has none or is itself TREE_NONE. */
 uint32_t entry_map_get(const struct entry_map *map, uint32_t entry);
 void entry_map_set(struct entry_map *map, uint32_t entry, uint32_t value);
 void entry_map_free(struct entry_map *map);

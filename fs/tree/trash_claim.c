@@ -18,8 +18,8 @@ void trash_claim_init(struct trash_claim *claim, const struct store_face *face,
     *claim = (struct trash_claim){.face = *face, .entry = *entry, .owner = trash_id_new(face)};
 }
 
-/* Returns 0, or the error of the action. An entry that is taken moves to the end, so that one which
- * always fails does not keep the others waiting. */
+/* Applies the claim's current action to `list`, and returns 0 or its error. An entry that is taken
+ * moves to the end, so that one which always fails does not keep the others waiting. */
 static int apply(const struct trash_claim *claim, struct trash_list *list)
 {
     enum claim_action action = claim->current.action;
@@ -45,7 +45,7 @@ static int apply(const struct trash_claim *claim, struct trash_list *list)
     return 0;
 }
 
-/* A change drops the malformed end of a record. */
+/* Applies the claim's action to the encoded trash list `value`, dropping any malformed tail. */
 static int claim_edit(void *arg, struct slice value, struct buf *out)
 {
     struct trash_list *list = base_alloc(sizeof *list);
@@ -81,7 +81,7 @@ static void claim_on_updated(void *arg, int error, const char *why, struct slice
         ended.done(ended.arg, error, why);
 }
 
-/* A copy is listed durably, because nothing else would find its remains. */
+/* Starts an update of the trash list; durably for a copy, whose remains nothing else would find. */
 static void claim_update(struct trash_claim *claim, struct claim_request request)
 {
     bool is_durable = claim->entry.kind == TRASH_COPY && request.done != NULL;

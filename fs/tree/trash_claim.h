@@ -23,7 +23,7 @@ enum claim_action {
     CLAIM_FINISH   /* removes the entry */
 };
 
-/* It must not be moved. */
+/* A renewed lease on an entry of the trash list. The struct must not be moved in memory. */
 struct trash_claim {
     struct store_face face;
     struct trash_entry entry; /* as it is to be stored; the caller may update it */
@@ -39,12 +39,11 @@ struct trash_claim {
 
 /* Returns a random number for an entry's `id`. */
 uint64_t trash_id_new(const struct store_face *face);
-/* The slices of `entry` are borrowed for as long as the claim is used. */
+/* Initializes a claim on `entry`, whose slices are borrowed for as long as the claim is used. */
 void trash_claim_init(struct trash_claim *claim, const struct store_face *face,
                       const struct trash_entry *entry);
-/* Changes the list; one call at a time. After one of the first three actions has succeeded, the
- * claim renews itself, until one of the last three is called. It may be freed when that has ended.
- */
+/* Applies `action` to the trash list; one call at a time. After a successful ADD, TAKE or RENEW,
+ * the claim renews itself until LAPSE, RELEASE or FINISH, and may be freed once that has ended. */
 void trash_claim_do(struct trash_claim *claim, enum claim_action action, tree_done_fn *done,
                     void *arg);
 

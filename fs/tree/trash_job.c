@@ -34,7 +34,7 @@ static uint64_t now_s(const struct trash_job *job)
     return (uint64_t)(face->wall_ns(face->arg) / 1000000000);
 }
 
-/* The nodes correct an entry that could not be updated. */
+/* Calls `done` and frees the job. Ignores `error`: the nodes correct a stale trash list entry. */
 static void job_on_released(void *arg, int error, const char *why)
 {
     struct trash_job *job = arg;
@@ -86,7 +86,8 @@ static void job_reap(struct trash_job *job)
                                           .arg = job});
 }
 
-/* A copy that is not there has been published, or was never begun. Its journal may remain. */
+/* Continues after an unfinished copy was moved to the trash. A missing copy was published or never
+ * begun, but its journal may still need deleting. */
 static void job_on_copy_moved(void *arg, const struct vfs_result *result)
 {
     struct trash_job *job = arg;
@@ -99,8 +100,8 @@ static void job_on_copy_moved(void *arg, const struct vfs_result *result)
     job_reap(job);
 }
 
-/* The work needs no claim, which a full disk may refuse, unless a copy might still have an owner.
- */
+/* Starts the job's work, unless taking over the entry has failed. On a full disk, a tree is deleted
+ * without a claim, but not an unfinished copy, whose owner may be alive. */
 static void job_on_claimed(void *arg, int error, const char *why)
 {
     struct trash_job *job = arg;

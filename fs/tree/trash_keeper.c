@@ -18,7 +18,7 @@ enum {
     COPY_TAKEOVER_MS = 120000 /* a mistake would make a running copy fail */
 };
 
-/* Since when an entry of the list has had its beat. */
+/* When this node first saw the current owner and renewal count of a trash list entry. */
 struct sighting {
     uint64_t id, owner, beat, since_ns;
 };
@@ -79,7 +79,8 @@ static void job_on_rested(void *arg)
     vfs_free(keeper->vfs, keeper_on_vfs_freed, keeper);
 }
 
-/* The entry has the failure. A list that was full may have room for another tree now. */
+/* Schedules the next step after a tree's deletion; a failure is already in the trash list. If that
+ * list was full, makes the search for unlisted trees due at once. */
 static void job_on_done(void *arg, int error, const char *why)
 {
     struct trash_keeper *keeper = arg;
@@ -100,7 +101,7 @@ static uint64_t seen_since_ns(const struct trash_keeper *keeper, const struct tr
     return now_ns(keeper);
 }
 
-/* Updates the sightings, and returns the first entry that may be taken, or NULL. */
+/* Tracks renewals in the trash list, and returns its first unowned or expired entry, or NULL. */
 static const struct trash_entry *choose_entry(struct trash_keeper *keeper)
 {
     const struct trash_entry *chosen = NULL;
@@ -132,7 +133,8 @@ static void start_job(struct trash_keeper *keeper, const struct trash_entry *ent
                                                 .arg = keeper});
 }
 
-/* While the cluster does not answer, no owner can renew its claim, so that time does not count. */
+/* Starts a job for an available entry of the trash list, or waits. A read error restarts the
+ * takeover timeouts, because no owner can renew its claim during an outage. */
 static void keeper_on_list(void *arg, int error, const char *why, struct slice value)
 {
     struct trash_keeper *keeper = arg;
@@ -161,7 +163,7 @@ static int search_edit(void *arg, struct slice value, struct buf *out)
     return is_changed ? 0 : INTERNAL_RECORD_KEEP;
 }
 
-/* Neither a full disk nor a corrupt list may keep the trash from being emptied. */
+/* Ends the search of the trash. If the trash list cannot be updated, deletes one tree anyway. */
 static void search_on_stored(void *arg, int error, const char *why, struct slice value)
 {
     struct trash_keeper *keeper = arg;

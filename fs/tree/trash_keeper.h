@@ -7,10 +7,10 @@
 
 #include "fs/core/store/store_face.h"
 
-/* Call on the face's thread. The keeper stops its work when the process is about to end, as the
- * face's `leftovers` say. */
+/* Starts emptying the trash in the background. Call it on the thread of the store `face`. The work
+ * stops when face->leftovers shows that the process is about to end. */
 struct trash_keeper *trash_keeper_start(const struct store_face *face);
-/* Ends a keeper whose store goes on. It leaves its work to the others, and then frees itself. */
+/* Stops emptying the trash on this node while its store keeps running. The keeper frees itself. */
 void trash_keeper_dismiss(struct trash_keeper *keeper);
 void trash_keeper_free(struct trash_keeper *keeper); /* after the store has stopped; accepts NULL */
 

@@ -40,18 +40,18 @@ struct trash_list {
     size_t count;
 };
 
-/* The entries borrow from `value`. Returns false if it is malformed; *ret then has the entries
- * before that point. */
+/* Decodes the trash list, whose entries borrow from `value`. Returns false if it is malformed; *ret
+ * then has the entries before that point. */
 bool trash_list_decode(struct slice value, struct trash_list *ret);
 void trash_list_encode(const struct trash_list *list, struct buf *out);
 struct trash_entry *trash_list_find(struct trash_list *list, uint64_t id); /* or NULL */
-/* Appends an entry whose id is not listed. Returns false if its kind has no room left. */
+/* Appends an entry whose id is not listed. Returns false if the list is full for its kind. */
 bool trash_list_add(struct trash_list *list, const struct trash_entry *entry);
 void trash_list_remove(struct trash_list *list, uint64_t id);
 
 /* Formats the name that a tree has in the trash. */
 void trash_name_format(uint64_t id, char ret[TRASH_NAME_SIZE]);
-/* Returns the id in such a name, or 0 if it is none. */
+/* Returns the id in a name from trash_name_format(), or 0 for any other name. */
 uint64_t trash_name_parse(const char *name);
 
 #endif

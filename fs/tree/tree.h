@@ -45,28 +45,28 @@ struct tree_name {
     char text[TOYSTORE_COMPONENT_SIZE_MAX + 1];
 };
 
-/* A zeroed tree can be freed. */
+/* A directory tree whose entries are numbered breadth first. A zeroed tree can be freed. */
 struct tree {
     struct scratch *scratch;
     uint32_t count;
     struct scratch_rows entries;
     struct scratch_array names;
-    struct entry_list buckets; /* the entries that are, in ascending order */
+    struct entry_list buckets; /* the entries that are S3 buckets, in ascending order */
     uint32_t *last_probe;      /* where tree_child() begins its next search */
 };
 
 /* Makes a tree that has only its top directory. */
 void tree_init(struct tree *tree, struct scratch *scratch);
 void tree_free(struct tree *tree);
-/* Makes the top, which has no entries yet, a copy of `like`. */
+/* Sets the root directory, which must have no entries yet, to a copy of `like`. */
 void tree_set_top(struct tree *tree, const struct tree_entry *like);
-/* Appends a copy of `like` that is its own primary, and returns its number. The caller adds the
- * entries of one directory after another, in the order of their names. */
+/* Adds a copy of `like` as `name` in `parent`, not as a hard link, and returns its number. The
+ * caller adds the entries of one directory after another, in the order of their names. */
 uint32_t tree_add(struct tree *tree, uint32_t parent, struct slice name,
                   const struct tree_entry *like);
 void tree_set_primary(struct tree *tree, uint32_t entry, uint32_t primary);
 void tree_set_attributes(struct tree *tree, uint32_t entry, struct tree_attributes attr);
-/* Gives the entries that share a file record and a part one primary. */
+/* Finds hard links: entries with the same file record and `part` get the same `primary`. */
 void tree_join_links(struct tree *tree);
 
 struct tree_entry tree_get(const struct tree *tree, uint32_t entry);
@@ -81,8 +81,8 @@ char *tree_path(const struct tree *tree, uint32_t entry, const char *top);
 
 /* Hashes the names, hard links and attributes below the top, except for access times. */
 uint64_t tree_shape_digest(const struct tree *tree);
-/* Also hashes the identities. Two trees of one store with equal digests are equal in all respects.
- */
+/* Hashes tree_shape_digest() and each entry's FILEID and version. Two trees of one store with equal
+ * digests are equal in all respects. */
 uint64_t tree_version_digest(const struct tree *tree);
 
 struct tree_attributes tree_attributes_of(const struct stat *attr);

@@ -15,7 +15,7 @@ struct tree_builder {
     uint32_t count;
 };
 
-/* Begins to fill `tree`, which has only its top. */
+/* Begins to fill `tree`, which must have only its root directory. */
 void tree_builder_init(struct tree_builder *builder, struct tree *tree);
 /* Adds an entry of the directory that was added last at `depth` - 1; the top has depth 0. Returns
  * false if the tree has TREE_ENTRIES_MAX entries already. */

@@ -106,7 +106,7 @@ static const struct walk_step *make_step(struct walker *walker, enum walk_event 
     return &walker->step;
 }
 
-/* Returns the last step of a visit, which stays until the next one. */
+/* Returns the final step for the entry of `visit`, which stays allocated until the next step. */
 static const struct walk_step *end_visit(struct walker *walker, struct visit *visit,
                                          enum walk_event event)
 {
@@ -118,7 +118,7 @@ static const struct walk_step *end_visit(struct walker *walker, struct visit *vi
     return &walker->step;
 }
 
-/* Returns the first step of a visit that has been resolved. */
+/* Returns the first step for an entry after its lookup, and enters it if it is a directory. */
 static const struct walk_step *begin_visit(struct walker *walker, struct visit *visit)
 {
     visit->parent_path_size = walker->current_path_size;

@@ -42,7 +42,7 @@ enum walk_event {
     WALK_END
 };
 
-/* Valid until the next walker_next(). */
+/* One event of a walk. Valid until the next walker_next(). */
 struct walk_step {
     enum walk_event event;
     const char *path;              /* below the top, which is "" */
@@ -72,8 +72,8 @@ bool walker_is_busy(const struct walker *walker);
 /* Frees a walker that is not busy, or whose store has stopped. Accepts NULL. */
 void walker_free(struct walker *walker);
 
-/* Returns the path of a step's entry for the functions of the vfs. Its vfs is vfs_of(path.at). The
- * step is not that of a top that is no directory. */
+/* Returns the path of a step's entry for the functions of the vfs. Its vfs is vfs_of(path.at). If
+ * the step is for the walk's root, that must be a directory. */
 static inline struct vfs_path walk_path_of(const struct walk_step *step)
 {
     return step->entry->node != NULL

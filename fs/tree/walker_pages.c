@@ -116,7 +116,7 @@ void visit_request(struct visit *visit)
 
 /* ---- pages ---- */
 
-/* Returns the path of a visit below the top. The caller frees it. */
+/* Returns the path of the visited entry, relative to the walk's root. The caller frees it. */
 static char *path_of(const struct visit *visit)
 {
     size_t size = 0;

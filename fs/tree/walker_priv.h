@@ -59,14 +59,14 @@ struct walker {
     struct walk_step step;
 };
 
-/* Returns a visit of `entry`, which it copies. */
+/* Allocates the state for looking up and listing `entry`, which it copies. */
 struct visit *visit_new(struct walker *walker, struct visit *parent, const struct vfs_entry *entry);
-/* Frees a visit and those below it, each as soon as its call has ended. Accepts NULL. */
+/* Frees the walk's state for an entry and those below it, each once its call ends. Accepts NULL. */
 void visit_drop(struct visit *visit);
 void visit_free(struct visit *visit);
-/* Starts the lookup of an unresolved visit. */
+/* Starts the lookup of `path`, for an entry whose listing gave no node. */
 void visit_resolve(struct visit *visit, struct vfs *vfs, struct vfs_path path);
-/* Starts the lookup or the listing that a visit needs next, if any. */
+/* Starts the entry's lookup, or the read of its next directory page, if it needs either. */
 void visit_request(struct visit *visit);
 /* Replaces `page`, whose entries have all been visited, by the next one. Returns false if that has
  * not arrived, or if none follows. Only the current directory is sorted across pages. */
