@@ -12,7 +12,7 @@ struct baseline {
     int64_t since_ns;   /* when it was taken */
 };
 
-/* The listing of one directory: of its baseline, or for the comparison with that. */
+/* A listing of a watched directory, before a handover or for the comparison after it. */
 struct gap_listing {
     struct change_feed *feed;
     struct slice directory;    /* owned */
@@ -155,7 +155,7 @@ void change_feed_resume(struct change_feed *feed)
     events_resume(feed);
 }
 
-/* Makes the next worker compare the entry at `key` with `was`, whatever a listing shows. */
+/* Makes the mount's next process compare the entry at `key` with `was`, whatever is listed. */
 static void add_check(struct change_feed *feed, struct slice key, struct entry_state was)
 {
     struct baseline *baseline = map_get(&feed->baselines, key_parent_of(key));
@@ -167,7 +167,7 @@ static void add_check(struct change_feed *feed, struct slice key, struct entry_s
     baseline_put(baseline, key, &was);
 }
 
-/* Returns the state of the event's entry that the watchers know. */
+/* Returns the state of the event's directory entry as it was last reported to the watchers. */
 static struct entry_state reported_state(const struct event *event)
 {
     if (event->state != EVENT_KNOWN || event->left || event->written || event->changed)
@@ -175,7 +175,7 @@ static struct entry_state reported_state(const struct event *event)
     return event->arrived ? (struct entry_state){.kind = TOYSTORE_TOMBSTONE} : event->is;
 }
 
-/* Corrects the baselines by all that the watchers have not learned yet. */
+/* Adds the unreported changes to the saved listings, so that the next process reports them. */
 static void add_unreported(struct change_feed *feed)
 {
     MAP_EACH(entry, &feed->files) /* watched.c checks watched files, but no directories */
@@ -242,7 +242,7 @@ static void read_baseline(struct state_io *io, struct change_feed *feed)
     state_end(io, group);
 }
 
-/* Replaces new baselines with those of the previous handover that have not been compared yet. */
+/* Prefers the previous handover's saved listings to new ones, if they were not compared yet. */
 static void keep_uncompared(struct change_feed *feed)
 {
     MAP_EACH(entry, &feed->gap)

@@ -9,15 +9,15 @@
 #include "fs/core/changes/change_feed.h"
 #include "fs/core/store/state_io.h"
 
-/* Stops reading changed entries, and starts listing the baselines. The caller must take no further
- * step. The baselines are complete once the file system is idle, unless change_feed_gap_error()
- * says otherwise. Calling it again starts new ones. */
+/* Pauses the feed for a handover, and starts listing the watched directories. The caller must not
+ * advance the feed any more. The listings are complete once the file system is idle, unless
+ * change_feed_gap_error() reports an error. A second call lists them again. */
 void change_feed_pause(struct change_feed *feed);
 int change_feed_gap_error(const struct change_feed *feed); /* 0 or a negative errno */
 void change_feed_resume(struct change_feed *feed);
 
-/* Writes the watches and the baselines of a paused feed. Or reads them into a new feed, whose
- * caller then sets these watches, and frees the array. Returns the wall-clock time of the pause. */
+/* Serializes the watches and directory listings of a paused feed, or restores them into a new one;
+ * the caller then sets *watches up and frees the array. Returns the pause's wall-clock time. */
 int64_t change_feed_state(struct state_io *io, struct change_feed *feed,
                           struct feed_watch **watches, size_t *watch_count);
 

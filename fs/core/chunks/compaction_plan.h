@@ -16,11 +16,11 @@ struct compaction_plan {
     bool is_space_done; /* a further search for sparse chunks would find nothing */
 };
 
-/* Returns the budget of this publication, or 0 if no compaction is needed. */
+/* Returns how many bytes compaction may copy while the file is published; 0 if none is needed. */
 uint64_t compaction_budget(const struct fs *fs, const struct compaction_input *input);
-/* Plans the next round. FIND_FOUND: appends the extents to copy to the empty `ret`. There may be
- * none, if a merge of the top layer frees space by itself. FIND_UNKNOWN: `hold` lacks pages.
- * Changes nothing in `map` but its compaction offset. */
+/* Plans the next round of a file's compaction. FIND_FOUND: appends the extents to copy to the empty
+ * `ret`; there may be none, if map_merge() frees space by itself. FIND_UNKNOWN: fetch the pages
+ * that `hold` lacks, and retry. Changes nothing in `map` but its compaction offset. */
 enum find_result compaction_plan_round(struct compaction_plan *plan, struct extent_map *map,
                                        struct page_hold *hold, struct extents *ret);
 

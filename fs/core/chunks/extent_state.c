@@ -18,7 +18,7 @@ void segment_table_free(struct segment_table *table)
     map_free(&table->numbers);
 }
 
-/* Passes the description of a segment. When it reads, it returns a new segment, or NULL. */
+/* Serializes the segment `written`; or deserializes one and returns it, or NULL if malformed. */
 static struct segment *describe(struct state_io *io, struct fs *fs, const struct segment *written)
 {
     struct segment own = written ? *written : (struct segment){0}, *read = NULL;
@@ -60,7 +60,7 @@ static void write_segment(struct state_io *io, struct segment_table *table, stru
     describe(io, table->fs, segment);
 }
 
-/* Returns a segment that the table holds, or NULL if the input is malformed. */
+/* Deserializes a segment reference. Returns the segment, owned by `table`, or NULL if malformed. */
 static struct segment *read_segment(struct state_io *io, struct segment_table *table)
 {
     uint64_t number = state_number(io, 0);
@@ -113,7 +113,7 @@ static bool has_pages_inline(const struct fs *fs, const struct extent_map *map)
                            (struct file_range){0, UINT64_MAX});
 }
 
-/* A page with holes punched in it is written as one that was never stored. */
+/* Serializes a page of extents. If holes were punched in it, it is marked as not stored. */
 static void write_page(struct state_io *io, struct segment_table *table,
                        const struct extent_map *map, const struct file_page *page,
                        const struct extents *extents)
@@ -217,7 +217,8 @@ static void read_pages(struct state_io *io, struct segment_table *table, struct 
 
 /* ---- trees ---- */
 
-/* Leaves out a usage tree that is not stored, which is counted again when it is needed. */
+/* Saves or restores the root of a page tree. Skips a usage tree that is only in memory, because it
+ * is rebuilt on demand. */
 static void tree_state(struct state_io *io, enum file_tree kind, struct page_tree *tree)
 {
     struct slice rows =

@@ -7,7 +7,7 @@
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/state_io.h"
 
-/* The segments that have been passed so far, so that maps still share them afterwards. Set `fs`,
+/* The segments serialized so far, so that extent maps still share them after a handover. Set `fs`,
  * and zero the rest. */
 struct segment_table {
     struct fs *fs;
@@ -17,7 +17,7 @@ struct segment_table {
 
 void segment_table_free(struct segment_table *table);
 
-/* Writes `map`, or reads into it while it is empty. No segment may be on its way to the store. */
+/* Serializes `map`, or deserializes into an empty one. None of its data may be uploading. */
 void extent_map_state(struct state_io *io, struct segment_table *table, struct extent_map *map);
 
 #endif

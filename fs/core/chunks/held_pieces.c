@@ -22,7 +22,7 @@ struct piece_place {
     uint32_t start, size;
 };
 
-/* The fetch of the pieces of one chunk. */
+/* One request for the needed ranges of a chunk. */
 struct chunk_fetch {
     struct fs *fs;
     struct held_pieces *held;
@@ -78,7 +78,7 @@ static void request_ended(struct held_pieces *held, int error)
         held->done(held->arg, held->error);
 }
 
-/* Keeps the pieces, unless `bytes` is NULL. It has the chunk's bytes from `start` on. */
+/* Frees a fetch after saving its ranges from `bytes`: the chunk's data from `start` on, or NULL. */
 static void fetch_end(struct chunk_fetch *fetch, const uint8_t *bytes, uint32_t start, int error)
 {
     struct held_pieces *held = fetch->held;
@@ -182,7 +182,7 @@ static void fetch_chunk(struct fs *fs, struct held_pieces *held,
 
 /* ---- all of them ---- */
 
-/* Returns 0 for the segments of one chunk, of which there may be several. */
+/* Orders segments by chunk name and size, so that those of the same chunk compare equal. */
 static int compare_chunks(const struct segment *a, const struct segment *b)
 {
     struct op_id a_name = op_from_public(a->chunk), b_name = op_from_public(b->chunk);

@@ -10,7 +10,7 @@
 
 #include "base/map.h"
 
-/* Zeroed, it holds nothing. */
+/* The chunk ranges that one read has fetched so far. Starts zeroed. */
 struct held_pieces {
     struct map by_place; /* in a chunk */
     size_t pending;      /* requests of held_pieces_fetch() */
@@ -35,11 +35,11 @@ struct piece_request {
     struct page_cache *parts; /* keeps what is read ahead in a chunk; NULL: nothing is */
 };
 
-/* Returns true if so many bytes of the chunk justify fetching all of it. */
+/* Returns true if a read of `bytes` bytes of the chunk justifies fetching all of it. */
 bool piece_is_large(const struct segment *chunk, uint64_t bytes);
-/* Returns the piece's bytes, from its segment or from `held`, or NULL if neither has them. */
+/* Returns the data of the extent `piece`, from its segment or `held`; NULL if not in memory. */
 uint8_t *held_pieces_find(const struct held_pieces *held, const struct extent *piece);
-/* Fetches the pieces that `held` lacks, and keeps their bytes. Calls `done` once, possibly before
+/* Fetches the requested extents that `held` lacks into it. Calls `done` once, possibly before
  * returning, with an error of segment_fetch() if any has failed. `held` must live until then. */
 void held_pieces_fetch(struct fs *fs, struct held_pieces *held, struct piece_request request,
                        waitq_fn *done, void *arg);

@@ -83,7 +83,7 @@ static struct file_extent part_of(struct file_extent row, struct file_range rang
     return row;
 }
 
-/* A range whose rows are replaced: by `row`, or by nothing if that has no chunk. */
+/* A range of a file whose extents are replaced: by `row`, or by a hole if `row` has no chunk. */
 struct replacement {
     struct file_range range;
     struct file_extent row;
@@ -130,14 +130,14 @@ static void append_row(struct buf *out, struct file_extent row)
     file_extent_put(out, &row);
 }
 
-/* The old rows of a leaf that have not been passed yet. */
+/* A cursor over the existing extents of a leaf that is being rewritten. */
 struct old_rows {
     struct slice rows;
     size_t next;
     uint64_t offset;
 };
 
-/* Copies the old rows up to the offset `end`. */
+/* Copies a leaf's existing extents up to the file offset `end` to `out`. */
 static void keep_until(struct old_rows *old, uint64_t end, struct buf *out)
 {
     size_t count = old->rows.size / FILE_EXTENT_SIZE, first = old->next;
@@ -156,7 +156,7 @@ static void keep_until(struct old_rows *old, uint64_t end, struct buf *out)
     old->offset = end;
 }
 
-/* Removes the old rows up to the offset `end`, and notes the references that are gone. */
+/* Skips a leaf's extents up to the offset `end`, and subtracts them from their chunks' usage. */
 static void drop_until(struct leaf_edits *edits, struct old_rows *old, uint64_t end)
 {
     for (; old->next < old->rows.size / FILE_EXTENT_SIZE; old->next++) {

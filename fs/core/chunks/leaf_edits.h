@@ -12,7 +12,7 @@ struct usage_change {
     int64_t bytes; /* by which its extents have grown */
 };
 
-/* Starts with `map` and `unused`, and otherwise zeroed. */
+/* The changes in chunk usage during a map_merge(). Set `map` and `unused`, and zero the rest. */
 struct leaf_edits {
     const struct extent_map *map;
     struct usage_change *changes;
@@ -22,7 +22,7 @@ struct leaf_edits {
 };
 
 void leaf_edits_free(struct leaf_edits *edits);
-/* These note references as changes: those of the map's top layer, or of the extents of a leaf. */
+/* These add extents to their chunks' usage: the map's unmerged ones, or those of a leaf. */
 void leaf_edits_count_top(struct leaf_edits *edits);
 void leaf_edits_count(struct leaf_edits *edits, struct slice rows);
 struct tree_edits leaf_edits_of_extents(struct leaf_edits *edits);

@@ -191,7 +191,7 @@ static void await_uploads(struct merge *op)
     }
 }
 
-/* Returns true if the round is done, and false if it has begun to fetch pages. */
+/* Runs one batch of the merge. Returns false if it has begun to fetch missing pages instead. */
 static bool run_round(struct merge *op)
 {
     bool is_done = op->state == MERGE_COUNT     ? count_round(op)
@@ -212,7 +212,7 @@ static bool run_round(struct merge *op)
     return true;
 }
 
-/* Runs rounds until it has to wait. A round begins when the uploads of the last one have ended. */
+/* Continues the merge until it must wait. Each batch waits for the uploads of the previous one. */
 static void merge_run(struct merge *op)
 {
     while (op->error == 0 && op->pending == 0) {
@@ -232,7 +232,7 @@ static void merge_run(struct merge *op)
         merge_move(op, MERGE_END);
 }
 
-/* Leaves only the patches in the top layer. */
+/* Drops the merged extents and holes from the map. Extents with inline data stay in map->top. */
 static void clear_merged(struct extent_map *map)
 {
     struct extents patches = {0};

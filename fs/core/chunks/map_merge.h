@@ -6,7 +6,7 @@
 
 #include "fs/core/chunks/segments.h"
 
-/* What the merges for one version of a file have done. Zeroed: nothing. */
+/* The pages and chunks that map_merge() added and dropped for one file version. Starts zeroed. */
 struct map_changes {
     struct segments pages;  /* that were uploaded, including some that a later round has replaced */
     struct segments chunks; /* that have left the top layer; may have duplicates */
@@ -14,7 +14,7 @@ struct map_changes {
 };
 
 void map_changes_free(struct map_changes *changes);
-/* Appends `from` to `to`, and frees it. */
+/* Appends `from` to `to`, and frees `from`. */
 void map_changes_move(struct map_changes *to, struct map_changes *from);
 
 struct map_merge_input {
@@ -25,16 +25,16 @@ struct map_merge_input {
     struct map_changes *changes;
 };
 
-/* Returns true if the map is stored, or is to be stored, in an indexed record. */
+/* Returns true if the map's file record uses, or will use, page trees and not a flat page list. */
 bool map_is_indexed(const struct fs *fs, const struct extent_map *map);
-/* Returns true if only a merge can bring the map into the form that its record must have. */
+/* Returns true if the map cannot be stored before map_merge() applies its holes or counts usage. */
 bool map_needs_merge(const struct fs *fs, const struct extent_map *map);
-/* Merges input->map, which afterwards has only patches in its top layer, and no page that overlaps
- * them. Calls `done` when all new pages are stored, possibly before returning. After an error the
- * map can only be freed. Errors: those of page_hold_fetch() and of uploads; -EFBIG if the pages do
- * not fit in a record that older members can read. */
+/* Merges the recent extents and holes of input->map into its pages. Only extents with inline data
+ * stay in map->top, and no page overlaps them. Calls `done` when all new pages are stored, possibly
+ * before returning. After an error the map can only be freed. Errors: those of page_hold_fetch()
+ * and of uploads; -EFBIG if the pages do not fit in a record that older members can read. */
 void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
-/* Only builds the usage tree of a map that has none and is not indexed. That stores nothing. */
+/* Counts the used bytes of each chunk, in memory, for a map with flat pages and no usage tree. */
 void map_count_usage(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
 
 #endif

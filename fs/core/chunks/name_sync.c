@@ -44,7 +44,7 @@ void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, w
     free(ops);
 }
 
-/* A file system that is ending repeats nothing, and leaves the names to the sweep of leftovers. */
+/* Completes a batched SYNC. If it failed, retries each name alone, except at shutdown. */
 static void batch_on_synced(void *arg, int error)
 {
     struct name_batch *batch = arg;

@@ -14,22 +14,22 @@
 
 enum { NAME_SYNC_INTERVAL_MS = 250, NAME_SYNC_BATCH_MAX = 64 };
 
-/* This module's state for one file system. */
+/* The removed names of one file system that wait for a shared SYNC. */
 struct name_sync {
     struct name_batch *waiting; /* not sent yet; NULL: none */
     uint64_t timer;             /* runs while a batch waits */
     uint64_t next_ns;           /* a batch that is not full waits until then */
 };
 
-/* Syncs the version `shown` of each of the `count` names, at once. Calls `done` with 0 or a
- * negative errno, never before returning. */
+/* Makes version names[i].shown of each directory entry durable, without batching. Calls `done` with
+ * 0 or a negative errno, never before returning. */
 void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, waitq_fn *done,
                    void *arg);
 /* Like name_sync_now() for one name, in a batch. Its key is borrowed until `done` is called. */
 void name_sync_batched(struct fs *fs, const struct file_name *name, waitq_fn *done, void *arg);
-/* Sends the batch that waits, if there is one. */
+/* Sends the SYNC for the names that name_sync_batched() has queued, without further delay. */
 void name_sync_flush(struct fs *fs);
-/* Returns true if a batch waits. The file system must not be freed until it has been answered. */
+/* Returns true if names are queued for a SYNC. The file system must outlive its reply. */
 bool name_sync_is_waiting(const struct fs *fs);
 
 #endif

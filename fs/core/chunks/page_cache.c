@@ -15,7 +15,7 @@ enum {
 
 enum entry_kind { ENTRY_PAGE, ENTRY_CHUNK, ENTRY_PART };
 
-/* Includes all that a row claims, so that a page is checked against each different claim. */
+/* A cache key. It has size and checksum, so a page is verified for each differing reference. */
 struct entry_key {
     uint64_t sequence, checksum;
     uint32_t size;
@@ -104,7 +104,7 @@ static struct cache_entry *entry_find(struct page_cache *cache, const struct ent
     return entry;
 }
 
-/* Takes over the reference to `segment`, whose data will take `bytes` of the budget. */
+/* Adds `segment` to the cache, takes over its reference, and charges `bytes` to the budget. */
 static struct cache_entry *entry_add(struct page_cache *cache, const struct entry_key *key,
                                      struct segment *segment, size_t bytes)
 {
@@ -182,7 +182,7 @@ static struct cache_entry *page_entry_new(struct page_cache *cache, const struct
     return entry_add(cache, key, segment, key->size);
 }
 
-/* Returns false if the hold has just kept this entry already. */
+/* Pins a cache entry in `hold`. Returns false if `hold` was already the last to pin it. */
 static bool hold_keep(struct page_hold *hold, struct cache_entry *entry)
 {
     if (hold->id == 0) {

@@ -15,7 +15,8 @@
 struct fs;
 struct page_cache;
 
-/* Zeroed, it holds nothing. It must not be moved or freed during page_hold_fetch(). */
+/* Pins the extent pages that lookups have used, and lists those that they missed. Starts zeroed. It
+ * must not be moved or freed during page_hold_fetch(). */
 struct page_hold {
     struct fs *fs; /* NULL: it has not been used */
     uint64_t id;
@@ -34,24 +35,26 @@ void page_cache_unref(struct page_cache *cache);             /* may be NULL */
 bool page_cache_is_of(const struct page_cache *cache, const struct toystore_op *file);
 const struct toystore_op *page_cache_file(const struct page_cache *cache);
 
-/* Sets *ret to the checked rows of `page`, or returns false if it is not in memory. `hold` may be
- * NULL; the rows are then valid until any hold is freed, or the event loop runs. */
+/* Sets *ret to the verified contents of `page`, and pins it in `hold`. Returns false on a cache
+ * miss. With a NULL `hold`, *ret is valid until any page_hold_free() or the event loop runs. */
 bool page_cache_rows(struct page_cache *cache, const struct file_page *page, struct page_hold *hold,
                      struct slice *ret);
-/* Adds a page whose value is known to fit, and keeps it in `hold`. */
+/* Caches `value` as the contents of `page`, without verifying it, and pins the page in `hold`. */
 void page_cache_add(struct page_cache *cache, const struct file_page *page, struct blob *value,
                     struct page_hold *hold);
-/* Returns the one segment of the chunk of `extent`. It is borrowed, like rows without a hold. */
+/* Returns the shared segment of the extent's chunk. It is valid until any page_hold_free(), or
+ * until the event loop runs. */
 struct segment *page_cache_chunk(struct page_cache *cache, const struct file_extent *extent);
 
-/* A *part* is a range of a chunk that was read ahead. The cache has at most one for each chunk. */
+/* Caches read-ahead `bytes` from offset `start` of a chunk, in place of its previous range. */
 void page_cache_set_part(struct page_cache *cache, const struct segment *chunk, uint32_t start,
                          struct slice bytes);
-/* Returns the chunk's part, borrowed like rows without a hold, or an empty slice. */
+/* Returns the chunk's cached read-ahead range, or an empty slice. Borrowed as in
+ * page_cache_chunk(). */
 struct slice page_cache_part(struct page_cache *cache, const struct segment *chunk,
                              uint32_t *ret_start);
 
-/* These note and report that a page, and everything below it, is durable. */
+/* These set and test the flag that a page, and everything below it, is durable. */
 void page_cache_note_durable(struct page_cache *cache, const struct file_page *page);
 bool page_cache_is_durable(const struct page_cache *cache, const struct file_page *page);
 
@@ -62,7 +65,7 @@ static inline bool page_hold_lacks(const struct page_hold *hold)
 /* Fetches the missing pages, of which there must be some, and calls `done` from the event loop.
  * Errors: -ESTALE if a page does not exist; -EIO if it is corrupt; those of the request. */
 void page_hold_fetch(struct page_hold *hold, waitq_fn *done, void *arg);
-/* Starts to fetch the missing pages without waiting for them, and frees the hold. */
+/* Starts fetching the pages that `hold` lists as missing, without waiting, and frees `hold`. */
 void page_hold_prefetch(struct page_hold *hold);
 void page_hold_free(struct page_hold *hold); /* it can then be used again */
 

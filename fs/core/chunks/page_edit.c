@@ -48,7 +48,8 @@ struct plan {
     struct op_id until;
 };
 
-/* Returns false once the round is full. The depth is at most FILE_HEIGHT_MAX. */
+/* Counts the pages below the index `rows` that the edits touch. At the limit of one batch, sets
+ * plan->until and returns false. The recursion depth is at most FILE_HEIGHT_MAX. */
 static bool plan_children(struct plan *plan, struct slice rows, struct key_range range)
 {
     for (size_t i = 0; i < rows.size / FILE_INDEX_SIZE; i++) {
@@ -208,8 +209,8 @@ static void lower_root(const struct round *round, struct page_tree *tree)
     }
 }
 
-/* A flat root lists all leaves, and a change rewrites one leaf. The two costs are about equal when
- * a leaf has as many rows as the root. */
+/* Returns the number of rows per leaf. In the flat format a change rewrites one leaf and a root
+ * that lists all leaves, so leaves grow with the root to balance the two costs. */
 static size_t leaf_rows_of(const struct page_tree *tree, const struct page_writer *writer)
 {
     if (writer->is_indexed)

@@ -24,7 +24,7 @@ struct tree_edits {
     void *arg;
 };
 
-/* Where the results of rounds go. */
+/* Where and how page_edit_apply() stores new pages, and records the replaced ones. */
 struct page_writer {
     struct fs *fs;
     struct page_cache *cache;
@@ -38,11 +38,11 @@ struct page_writer {
     struct page_hold *fresh;     /* keeps the new pages, which cannot be fetched yet */
 };
 
-/* Shortens range->until to what one round can do, and looks up the pages of that round. */
+/* Shortens range->until to fit one page_edit_apply(), and adds the needed pages to `hold`. */
 void page_edit_plan(const struct page_tree *tree, struct page_cache *cache,
                     const struct tree_edits *edits, struct key_range *range,
                     struct page_hold *hold);
-/* Applies the edits in a planned range, all of whose pages are in memory. */
+/* Applies the edits in a `range` from page_edit_plan() to the tree. Its pages must be in memory. */
 void page_edit_apply(struct page_tree *tree, const struct page_writer *writer,
                      const struct tree_edits *edits, struct key_range range);
 /* Returns how many pages the root of an indexed tree may refer to. */

@@ -70,7 +70,7 @@ static bool child_after(struct slice rows, uint64_t offset, struct file_page *re
     return true;
 }
 
-/* The rows may continue one extent, which readers have always seen as one. */
+/* Finds a leaf's first extent that ends after `offset`, joined with the rows that continue it. */
 static bool extent_after(struct slice rows, uint64_t offset, struct file_extent *ret)
 {
     size_t at = first_row_after(rows, 0, offset), count = rows.size / FILE_EXTENT_SIZE;
@@ -158,7 +158,7 @@ static uint64_t bytes_in_leaf(struct slice rows, struct file_range range)
     return sum;
 }
 
-/* Counts the start of `*range` that one page answers for, and removes it from the range. */
+/* Returns the data bytes of *range in its first overlapping page, and advances *range past it. */
 static uint64_t bytes_at_start(struct tree_reader reader, struct file_range *range)
 {
     struct slice rows = blob_slice(reader.tree->root);

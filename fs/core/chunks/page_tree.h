@@ -8,7 +8,7 @@
 
 #include "fs/core/chunks/page_cache.h"
 
-/* Zeroed, it is empty. */
+/* The in-memory root of a B-tree of extents or of chunk usage. A zeroed tree is empty. */
 struct page_tree {
     struct blob *root; /* its rows; NULL: empty */
     unsigned height;   /* 0: the root is the only leaf, and nothing is stored */
@@ -48,19 +48,19 @@ enum find_result page_tree_extent(struct tree_reader reader, struct file_range r
                                   struct file_extent *ret, struct file_range *ret_span);
 /* Looks up all pages that overlap `range`. Returns true if they are in memory. */
 bool page_tree_cover(struct tree_reader reader, struct file_range range);
-/* Sets *ret_end to the end of some data that continues from `offset` without a hole. It needs no
- * page that has no holes. FIND_NOTHING: `offset` is in a hole. */
+/* Sets *ret_end so that the file has no hole from `offset` to there; more data may follow. Needs
+ * only pages with holes. Returns FIND_NOTHING if `offset` is in a hole. */
 enum find_result page_tree_data_end(struct tree_reader reader, uint64_t offset, uint64_t *ret_end);
-/* Returns the bytes of data in `range`. If it needs a page that is missing, it takes as much of
- * that part of the range for data as the page has. */
+/* Returns the bytes of data in `range`, without holes. If a needed page is not in memory, the
+ * result is an upper bound. */
 uint64_t page_tree_bytes(struct tree_reader reader, struct file_range range);
-/* Returns the end of the highest page at `offset` that both trees have, or `offset` if the pages in
- * memory show none. */
+/* Returns the end offset of the largest subtree at `offset` that both trees share, or `offset` if
+ * the pages in memory show none. */
 uint64_t page_tree_shared_end(struct tree_reader one, struct tree_reader other, uint64_t offset);
-/* Finds the first leaf that ends after `offset` and has at least this score. */
+/* Finds the first leaf that ends after `offset` and whose fragmentation is at least `score`. */
 enum find_result page_tree_scored_leaf(struct tree_reader reader, uint64_t offset, uint64_t score,
                                        struct file_page *ret);
-/* Finds a chunk in a usage tree. */
+/* Looks up how much of `chunk` the file uses, in the file's tree of chunk usage. */
 enum find_result page_tree_usage(struct tree_reader reader, const struct op_id *chunk,
                                  struct chunk_usage *ret);
 

@@ -61,8 +61,8 @@ static void list_page(struct page_walk *walk, const struct file_page *page)
         file_index_put(&walk->unread, page);
 }
 
-/* A durable usage page says nothing about the extent pages, nor the reverse; but each was noted
- * together with its chunks. */
+/* Adds the children of the tree's root to the walk. WALK_UNSYNCED skips durable pages, whose chunks
+ * are durable too; that implies nothing about the pages of the file's other tree. */
 static void list_root(struct page_walk *walk, const struct page_tree *tree)
 {
     for (size_t i = 0; i < page_tree_page_count(tree); i++) {

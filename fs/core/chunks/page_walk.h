@@ -15,11 +15,11 @@ struct page_walk *page_walk_new(struct fs *fs, const struct extent_map *map,
                                 enum page_walk_scope scope);
 void page_walk_free(struct page_walk *walk); /* may be NULL; not during page_walk_next() */
 bool page_walk_is_over(const struct page_walk *walk);
-/* Appends the next batch to `ret`, and calls `done`: with 0, or with an error of page_hold_fetch().
- * The walk can go on after an error, but lacks what is below the pages that it could not read. If
- * no page has to be fetched, it returns true instead of calling `done`. */
+/* Appends the file's next batch of pages and chunks to `ret`. Returns true if that needed no fetch;
+ * otherwise calls `done` with 0 or an error of page_hold_fetch(). The walk can go on after an
+ * error, but skips the subtrees of unreadable pages. */
 bool page_walk_next(struct page_walk *walk, struct piece_list *ret, waitq_fn *done, void *arg);
-/* Notes that all that the walk has listed is durable. */
+/* Marks the pages that the walk has listed as durable, so that WALK_UNSYNCED skips them. */
 void page_walk_note_durable(struct page_walk *walk);
 
 #endif

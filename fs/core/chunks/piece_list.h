@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-/* Zeroed, it is empty. */
+/* A growable array of chunk and page names. A zeroed list is empty. */
 struct piece_list {
     struct leftover_piece *items;
     size_t count, capacity;
@@ -27,7 +27,7 @@ static inline void piece_list_free(struct piece_list *list)
     *list = (struct piece_list){0};
 }
 
-/* A name without padding, for use as the key of a map. */
+/* The name of a chunk or page without padding bytes, for use as the key of a map. */
 struct piece_key {
     uint64_t sequence;
     uint8_t session[SESSION_SIZE];

@@ -1,5 +1,5 @@
-/* reclaim_backlog: creates, indexes and frees the remains that wait for their deletion, and passes
- * them on in a handover. It sends no request. */
+/* reclaim_backlog: creates, indexes and frees `struct remains`, the garbage chunks and pages of
+ * replaced file versions, and serializes them for a handover. It sends no request. */
 #include "fs/core/chunks/extent_state.h"
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/reclaim_priv.h"

@@ -25,7 +25,7 @@ enum {
     RECLAIM_OVERDUE_MAX = 16384
 };
 
-/* The index of a file system's remains. It exists while there are any. */
+/* The queues of a file system's garbage (struct remains). Exists only while there is garbage. */
 struct backlog {
     struct heap waiting;  /* remains, by the time at which they are examined next */
     struct list to_sync;  /* due remains that need a SYNC */
@@ -81,21 +81,21 @@ struct remains {
 
 struct backlog *reclaim_backlog(const struct fs *fs);
 struct remains *remains_new(struct fs *fs, const struct toystore_op *file);
-/* Returns the file's remains, linked by `of_file`, or NULL if it has none. */
+/* Returns the list of the file's pending garbage, linked by `of_file`, or NULL if it has none. */
 struct list *remains_of_file(const struct fs *fs, const struct toystore_op *file);
 void remains_join_file(struct remains *remains);
 void remains_set_overdue(struct remains *remains, bool is_overdue);
-/* Returns true if no more requests will be started for these remains. */
+/* Returns true if the deletion of this garbage has finished or was given up. */
 bool remains_are_over(const struct remains *remains);
-/* Must follow every change of the remains: reclaim_run() examines them again when they are due. */
+/* Queues the garbage for reclaim_run() at its due time. Call it after every change of `remains`. */
 void remains_schedule(struct remains *remains);
 void remains_free_piece(struct piece *piece);
 void remains_add_piece(struct remains *remains, struct leftover_piece name);
 void remains_note_garbage(const struct remains *remains);
 void remains_forget_garbage(struct remains *remains);
-/* Pieces that remain were given up, and are left to requests/leftover_sweep.c. */
+/* Frees `remains`, and leaves its undeleted chunks and pages to requests/leftover_sweep.c. */
 void remains_free(struct remains *remains);
-/* Writes or reads the remains in the state of a handover. They must have no request in flight. */
+/* Saves or restores pending garbage for a handover. It must have no request in flight. */
 void remains_state(struct state_io *io, struct remains *remains);
 
 /* ---- reclaim_requests.c: each starts one request, whose result calls reclaim_run() ---- */

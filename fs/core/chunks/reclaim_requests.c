@@ -1,6 +1,6 @@
-/* reclaim_requests: the requests for due remains, in their order: a SYNC of the version that has
- * replaced them, a read that confirms this version, and a delete for each piece. After a failure
- * the remains pause, and the step is repeated. */
+/* reclaim_requests: deletes the garbage of a replaced file version: a SYNC of the replacing
+ * version, a read that confirms this version, and a delete for each chunk and page. A failed step
+ * is repeated after a pause. */
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/reclaim_priv.h"
@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* Adds `more`, 1 or -1, to the reads and deletes in flight for these remains and for the mount. */
+/* Adds `more`, 1 or -1, to the counts of reads and deletes in flight in `remains` and the mount. */
 static void count_requests(struct remains *remains, int more)
 {
     remains->open += (unsigned)more;
@@ -23,9 +23,9 @@ static void piece_key(struct file_key *ret, const struct piece *piece)
         chunk_key(ret, &piece->remains->file, &piece->op);
 }
 
-/* ---- one version's remains: what replaced them becomes durable, then they are deleted ---- */
+/* ---- making the replacing version durable, and then deleting the garbage ---- */
 
-/* Without a quorum there is no hurry, and at the end of a mount nobody to wait for. */
+/* Backs off exponentially after a failed request. At shutdown, gives up on all garbage instead. */
 static void failed(struct remains *remains)
 {
     struct fs *fs = remains->fs;
@@ -45,7 +45,7 @@ static void failed(struct remains *remains)
     }
 }
 
-/* The version in their place is lost, so the next look finds out which one is there now. */
+/* Forgets the lost replacing file version, so that the next read finds the current one. */
 static void forget_version(struct remains *remains)
 {
     extent_map_free(&remains->needed);
@@ -68,7 +68,7 @@ static void pages_on_synced(void *arg, int error)
     reclaim_run(remains->fs);
 }
 
-/* Pages are rarely unsynced, but may then be more than one request takes. */
+/* Syncs the replacing file version's extent pages outside a batch: they may need many requests. */
 static void sync_pages(struct remains *remains)
 {
     struct firm *firm = firm_new(remains->fs);
@@ -79,7 +79,7 @@ static void sync_pages(struct remains *remains)
     firm_attempt(firm, pages_on_synced, remains);
 }
 
-/* One SYNC, for the remains of different files. */
+/* One SYNC request for the replacing versions of several files. */
 struct sync_batch {
     size_t count, key_count;
     struct remains *members[RECLAIM_BATCH_MAX];
@@ -110,13 +110,13 @@ static void batch_on_synced(void *arg, const struct toystore_result *result)
     reclaim_run(fs);
 }
 
-/* One key fails a whole SYNC, so each retry is in a smaller batch: 64, 8, then 1. */
+/* Returns the batch limit: 64, then 8 and 1 on retries, because one key can fail a whole SYNC. */
 static size_t batch_size_max(const struct remains *remains)
 {
     return remains->tries < 2 ? (size_t)RECLAIM_BATCH_MAX >> (3 * remains->tries) : 1;
 }
 
-/* Takes remains from the front of the queue, with as many of their pieces as one request takes. */
+/* Moves files from backlog->to_sync into `batch`, and as many unsynced chunks as one SYNC takes. */
 static void batch_fill(struct sync_batch *batch, struct backlog *backlog)
 {
     struct map records = {0};
@@ -172,7 +172,8 @@ void reclaim_sync_next_batch(struct fs *fs, struct backlog *backlog)
     free(texts);
 }
 
-/* So are, for what earlier versions have left, those that this one was built over. */
+/* Marks this garbage as safe to delete, and also the file's earlier garbage that the same durable
+ * version is known not to use. */
 static void now_durable(struct remains *remains)
 {
     const struct list *all = remains_of_file(remains->fs, &remains->file);

@@ -18,11 +18,11 @@ struct reclaim_throttle {
 };
 
 void reclaim_throttle_init(struct reclaim_throttle *throttle, struct fs *fs);
-/* Makes a call wait. Calls `resume` once, from the event loop. */
+/* Delays a call that creates garbage, for up to 1 s. Calls `resume` once, from the event loop. */
 void reclaim_throttle_wait(struct reclaim_throttle *throttle, void (*resume)(void *arg), void *arg);
-/* Notes that a call continues without waiting. */
+/* Records that a call was not delayed, so that its garbage is not charged to the next one. */
 void reclaim_throttle_pass(struct reclaim_throttle *throttle);
-/* Resumes the calls for which enough pieces were removed, or all calls if `all`. */
+/* Resumes the delayed calls for which enough garbage has been deleted, or all calls if `all`. */
 void reclaim_throttle_release(struct reclaim_throttle *throttle, bool all);
 /* Forgets the waiting calls without resuming them. */
 void reclaim_throttle_discard(struct reclaim_throttle *throttle);

@@ -33,7 +33,7 @@ static void take_batch(struct visit *visit)
     visit->batch.count = 0;
 }
 
-/* A list goes on past a page that is lost, but not past a cluster that does not answer. */
+/* Continues the walk over a file's pages. Errors end it, but a full listing skips lost pages. */
 static void visit_continue(void *arg, int error)
 {
     struct visit *visit = arg;

@@ -5,14 +5,14 @@
 
 #include "fs/core/chunks/piece_list.h"
 
-/* Appends them to `ret`, which must live until `done`. After an error, it has those that could be
- * found. Errors: -EBADMSG if `value` is no file record; those of page_hold_fetch(). */
+/* Appends all chunks and pages of the file record `value` to `ret`, which must live until `done`.
+ * Errors leave a partial list: -EBADMSG if `value` is malformed; those of page_hold_fetch(). */
 void record_list_pieces(struct fs *fs, const struct toystore_op *file, struct slice value,
                         struct piece_list *ret, waitq_fn *done, void *arg);
 
 enum { RECORD_USES_PIECE = 1 };
-/* Calls `done` with RECORD_USES_PIECE if any of them is in `wanted`, with 0 if none is, or with an
- * error as above. */
+/* Calls `done` with RECORD_USES_PIECE if the file record `value` refers to a chunk or page in
+ * `wanted`, with 0 if not, or with an error of record_list_pieces(). */
 void record_uses_pieces(struct fs *fs, const struct toystore_op *file, struct slice value,
                         const struct piece_list *wanted, waitq_fn *done, void *arg);
 

@@ -48,9 +48,9 @@ bool transfer_queue_has_room(const struct transfer_queue *queue)
 
 /* ---- the limit ---- */
 
-/* Scales the bytes that were in flight with a transfer to the target time. The limit grows to at
- * most twice what the link has delivered meanwhile, since a chunk on this node's own disk, or one
- * that fits into a burst, says nothing about the chunks that it has overtaken. */
+/* Adapts the limit on bytes in flight to the duration of a finished transfer. The limit grows to at
+ * most twice the bytes delivered meanwhile, since a chunk on this node's own disk, or one that fits
+ * into a burst, says nothing about the chunks that it has overtaken. */
 static void adapt_limit(struct transfer_queue *queue, const struct chunk_transfer *transfer,
                         uint64_t now_ns)
 {
@@ -115,7 +115,7 @@ static void start_next(struct transfer_queue *queue)
 
 static void queue_on_probe_timer(void *arg);
 
-/* Starts what the limit allows, or one probe if nothing has moved for long. */
+/* Starts waiting transfers up to the byte limit, or one more as a probe if the queue stalls. */
 static void advance(struct transfer_queue *queue)
 {
     if (queue->is_advancing) /* a `start` has called back */
@@ -173,7 +173,7 @@ static void stop_counting(struct transfer_queue *queue, struct chunk_transfer *t
     queue->flying_bytes -= transfer->size;
 }
 
-/* A transfer that a much later one has overtaken waits for its replicas, not for the link. */
+/* Stops counting transfers much older than `winner`: they wait for replicas, not for the link. */
 static void release_overtaken(struct transfer_queue *queue, const struct chunk_transfer *winner)
 {
     struct chunk_transfer *oldest;
@@ -182,8 +182,8 @@ static void release_overtaken(struct transfer_queue *queue, const struct chunk_t
         stop_counting(queue, oldest);
 }
 
-/* The store has completed nothing for a whole deadline of `deadline_ns`. Starts the transfers that
- * have waited for most of it with the rest, so that they do not fail one deadline after another. */
+/* After `deadline_ns` without progress, starts the transfers that have waited for half of it, with
+ * shortened deadlines, so that they fail together and not one after another. */
 static void start_stalled(struct transfer_queue *queue, uint64_t deadline_ns, uint64_t now_ns)
 {
     for (unsigned i = 0; i < TRANSFER_CLASSES; i++) {

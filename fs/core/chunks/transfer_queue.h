@@ -35,14 +35,14 @@ struct transfer_queue {
     struct chunk_latency latency;
     uint64_t last_took_ns; /* of the last transfer that was slow, or 0 */
     uint64_t moved_ns;     /* when a transfer last started or ended */
-    uint64_t probe_timer;  /* on the face of the first of `flying`; 0: none */
+    uint64_t probe_timer;  /* in the file system of the first of `flying`; 0: none */
 };
 
 struct transfer_queues {
     struct transfer_queue uploads, downloads;
 };
 
-/* A member of the caller's operation. The caller sets the first three fields. */
+/* One chunk upload or download, embedded in the caller's state. Set the first three fields. */
 struct chunk_transfer {
     struct fs *fs;
     size_t size;
@@ -62,8 +62,8 @@ enum transfer_outcome { TRANSFER_SUCCEEDED, TRANSFER_FAILED };
 void transfer_queues_init(struct transfer_queues *queues);
 /* Returns true if a further transfer would start at once. */
 bool transfer_queue_has_room(const struct transfer_queue *queue);
-/* Calls the transfer's `start` exactly once, perhaps before this returns. Its file system is not
- * idle until then. */
+/* Queues a transfer, and calls its `start` exactly once, perhaps before returning. Its file system
+ * is not idle until then. */
 void chunk_transfer_begin(struct transfer_queue *queue, struct chunk_transfer *transfer);
 /* Ends a transfer that was started, and starts the next ones, also of other file systems. */
 void chunk_transfer_end(struct chunk_transfer *transfer, enum transfer_outcome outcome);

@@ -3,7 +3,7 @@
 
 static const uint64_t OUTDATED_NS = 10000000000;
 
-/* A stream that waits for its window moves in bursts, a little more than one latency apart. */
+/* Idle latency periods that count as a pause. Normal bursts are a little more than one apart. */
 enum { PAUSE_PERIODS = 4 };
 
 void chunk_latency_note(struct chunk_latency *latency, uint64_t began_ns, bool was_alone,

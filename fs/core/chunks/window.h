@@ -10,7 +10,7 @@
 
 enum { WINDOW_BYTES_MAX = 32 << 20 };
 
-/* Zeroed, these two have measured nothing. */
+/* The lowest recent latency of a chunk request. Starts zeroed, as does struct window. */
 struct chunk_latency {
     uint64_t lowest_ns; /* 0: none */
     uint64_t measured_at_ns;
@@ -21,13 +21,13 @@ struct window {
     uint64_t period_began_ns;
 };
 
-/* `was_alone`: no other chunk was in flight at `began_ns`. Only such a chunk can raise the latency:
- * the others may have waited in the window's own queue. */
+/* Records the latency of a chunk request. It can raise the estimate only if `was_alone` (no other
+ * chunk was in flight at `began_ns`), since other samples include queueing delay. */
 void chunk_latency_note(struct chunk_latency *latency, uint64_t began_ns, bool was_alone,
                         uint64_t now_ns);
 void window_note(struct window *window, const struct chunk_latency *latency, size_t bytes,
                  uint64_t now_ns);
-/* Returns a size from `least` to WINDOW_BYTES_MAX. */
+/* Returns how many bytes to keep in flight, from `least` to WINDOW_BYTES_MAX. */
 size_t window_size(const struct window *window, size_t least);
 
 #endif

@@ -1,4 +1,4 @@
-/* ascent: the walk from a directory up to the top of a confinement.
+/* ascent: the walk from a directory up to the root of an export, its *top*.
  *
  * Inodes, handle records and location records only suggest a directory's name, and may be outdated.
  * The walk goes on to the parent only after a strict read has found the directory at that name. It

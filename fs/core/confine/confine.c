@@ -98,7 +98,7 @@ static void admission_end(struct admission *admission, int error)
 
 /* ---- one name ---- */
 
-/* Directories and siblings have one place, which no entry has to confirm first. */
+/* Returns true if the inode's names must be read first. A directory or sibling has one place. */
 static bool is_checked_by_names(const struct inode *inode)
 {
     return inode->seen.kind != TOYSTORE_DIRECTORY && !inode->seen.sibling;
@@ -263,7 +263,7 @@ static void admission_on_resolved(void *arg, const struct fs_answer *answer)
 
 /* ---- entry points ---- */
 
-/* Control files never move, and their keys are their paths. */
+/* Returns true if the control file `key` is at or below `top`. Such keys are fixed paths. */
 static bool is_below_control(const struct inode *top, struct slice key)
 {
     while (key.size > inode_key(top).size)
@@ -271,7 +271,8 @@ static bool is_below_control(const struct inode *top, struct slice key)
     return slice_equal(key, inode_key(top));
 }
 
-/* Nothing moves in a snapshot, and the kernel keeps the parents of each node that it has there. */
+/* Returns true if `inode`, in a snapshot, is below `top`. Needs no read: nothing moves in a
+ * snapshot, and the kernel keeps the parents of its nodes there. */
 static bool is_below_in_snapshot(const struct inode *top, const struct inode *inode)
 {
     struct slice prefix = key_parent_of(inode_key(inode));
@@ -281,7 +282,7 @@ static bool is_below_in_snapshot(const struct inode *top, const struct inode *in
     return true;
 }
 
-/* Returns the result of a check if it needs no read, or else CONFINE_PENDING. */
+/* Returns the result of confine_check() if it needs no read, or else CONFINE_PENDING. */
 static int check_locally(const struct inode *top, const struct inode *inode)
 {
     if (top->control != CONTROL_NONE)

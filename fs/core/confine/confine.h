@@ -15,9 +15,9 @@ struct confinement;
  * mounts have moved it since. Returns 0 unless there is exactly one. Scans all inodes. */
 uint64_t confine_find_directory(struct fs *fs, uint64_t parent, struct slice name);
 
-/* Returns NULL if `top` is not a directory's node. */
+/* Creates the state for confining requests to the directory `top`; NULL if it is no directory. */
 struct confinement *confine_new(struct fs *fs, uint64_t top);
-/* Call this before fs_free(), when no check is in progress. */
+/* Frees the confinement. Call this before fs_free(), when no confine_check() is in progress. */
 void confine_free(struct confinement *confinement);
 
 /* Returns true if `node` is a regular file that is open in this file system. */
@@ -26,9 +26,9 @@ bool confine_is_open(const struct confinement *confinement, uint64_t node);
 enum { CONFINE_PENDING = 1 };
 typedef void confine_done_fn(void *arg, int error);
 
-/* Checks `node`, which may come from a handle that this mount has never seen. The result is 0 if it
- * is inside, -ESTALE if it is not, and -EIO if the store cannot tell. A file without any name gives
- * 0, because the requests already refuse it unless it is open.
+/* Checks that `node`, perhaps from a handle that this mount has never seen, is inside the export.
+ * The result is 0 if it is, -ESTALE if it is not, and -EIO if the store cannot tell. A file without
+ * any name gives 0, because the requests already refuse it unless it is open.
  *
  * Returns the result, or CONFINE_PENDING. Only in that case, calls `done` from the event loop. */
 int confine_check(struct confinement *confinement, uint64_t node, confine_done_fn *done, void *arg);

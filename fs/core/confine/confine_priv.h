@@ -35,7 +35,7 @@ void confine_ascend(struct confinement *confinement, struct slice prefix, confin
 
 /* ---- confine/discovery.c ---- */
 
-/* Makes the directories nearest to the top known to confine_ascend(). `done` gets 0 or -EIO. */
+/* Lists the directories near the export's root, for confine_ascend(). `done` gets 0 or -EIO. */
 void confine_discover(struct confinement *confinement, confine_done_fn *done, void *arg);
 
 #endif

@@ -5,11 +5,11 @@
 #include "fs/core/content/content.h"
 #include "fs/core/store/state_io.h"
 
-/* Returns true if the content has nothing to publish, and nothing in progress. */
+/* Returns true if the open file has no unpublished writes, and no operation in progress. */
 bool content_is_at_rest(const struct content *content);
 
-/* Writes a content that is at rest, or reads into a new one. Its version is passed whole, so that a
- * reader stays with it. The counts of its handles and the session of its locks are not passed. */
+/* Serializes an idle open file, or deserializes into a new one. Includes its whole version, so that
+ * readers stay on it, but not its handle counts or the session of its locks. */
 void content_state(struct state_io *io, struct content *content);
 
 #endif

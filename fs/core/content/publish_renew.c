@@ -16,8 +16,8 @@ bool publish_must_renew(const struct publication *publication)
            !op_equal(&publication->renewed_for, &base->record_op);
 }
 
-/* Returns the name that is being renewed. This mount's own name follows those that the record
- * lists, because a link bucket may list it instead. */
+/* Returns the key of the directory entry to rewrite next: first those that the file record lists,
+ * then this mount's own name for the file, which the record may not list directly. */
 static struct slice current_name(const struct publication *publication)
 {
     const struct content *content = publication->content;

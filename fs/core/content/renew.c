@@ -29,7 +29,8 @@ static void renewal_on_loaded(void *arg, int error)
 
 static void read_record(void *arg, int error);
 
-/* A publication loads the newest version too, and its base must not change meanwhile. */
+/* If the file is being published, defers the reload until that ends, and returns true. A
+ * publication loads the newest version too, and its base must not change meanwhile. */
 static bool waits_for_publication(struct renewal *renewal)
 {
     if (renewal->content->publication == NULL)
@@ -38,7 +39,7 @@ static bool waits_for_publication(struct renewal *renewal)
     return true;
 }
 
-/* The record is gone. If the name still has this file, a path-based put has made it inline. */
+/* Reloads a file whose record is gone from its directory entry: a put may have made it inline. */
 static void renewal_on_entry_read(void *arg, int error, const struct seen *seen)
 {
     struct renewal *renewal = arg;

@@ -1,6 +1,6 @@
-/* bucket_guard: a bucket has versions if the annex of its version lists has an entry, or the annex
- * of its data files has a file. The second case is that of a lost list, whose versions may be
- * locked, and return with toystore repair. */
+/* bucket_guard: a bucket has object versions if its hidden directory (*annex*) of version lists has
+ * an entry, or that of data files has a file. The second case is that of a lost list, whose
+ * versions may be locked, and return with toystore repair. */
 #include "fs/core/entries/bucket_guard.h"
 
 #include "base/arena.h"
@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/* An annex, or a directory inside it. */
+/* One of the hidden directories that hold a bucket's object versions. */
 struct place {
     struct slice key, prefix;
     struct place *earlier, *later;
@@ -50,7 +50,7 @@ static void guard_end(struct guard *guard, int error)
     free(guard);
 }
 
-/* Frees `key`. */
+/* Appends the directory at `key` to the list of those to search. Frees `key`. */
 static void place_add(struct guard *guard, struct buf *key, struct toystore_op directory)
 {
     struct file_key prefix;
@@ -107,7 +107,8 @@ static void search_list(struct guard *guard, uint64_t after)
     fs_submit(guard->fs, &request, search_on_listed, guard);
 }
 
-/* Reports -ENOTEMPTY if the annex is in use. After 0, guard->last leads to all its directories. */
+/* Searches a bucket's hidden directory of this `kind`, and calls `done` with -ENOTEMPTY if it has
+ * versions. After 0, guard->last ends a list of all its directories. */
 static void search_annex(struct guard *guard, enum annex_kind kind, guard_step_fn *done)
 {
     struct buf key = {0};

@@ -11,9 +11,9 @@
 void bucket_guard_check(struct fs *fs, struct slice key, const struct seen *seen,
                         void (*done)(void *arg, int error), void *arg);
 
-/* Deletes the settings and the empty annexes of the directory `seen`, which has been removed from
- * `key`. Always calls `done` with 0: no directory gets that FILEID again, so what remains after a
- * failure has no effect. */
+/* Deletes the settings and the empty version directories of the bucket `seen`, which has been
+ * removed from `key`. Always calls `done` with 0: no directory gets that FILEID again, so records
+ * that remain after a failure have no effect. */
 void bucket_guard_forget(struct fs *fs, struct slice key, const struct seen *seen,
                          void (*done)(void *arg, int error), void *arg);
 

@@ -6,14 +6,15 @@
 
 #include "fs/core/store/fs_priv.h"
 
-/* Call before `seen` goes from the key `from` to `to`, which it must not do after an error. Both
- * keys must remain valid until `done`. */
+/* If `seen` is a bucket with object lock, records that it is about to move from `from` to `to`.
+ * After an error the caller must not move it. Both keys must remain valid until `done`. */
 void bucket_watch_begin(struct fs *fs, const struct seen *seen, struct slice from, struct slice to,
                         void (*done)(void *arg, int error), void *arg);
-/* Call when `seen` is known to be at `key`. An error leaves only a needless warning. */
+/* Records that the bucket `seen` is now at `key`. An error leaves only a needless warning. */
 void bucket_watch_end(struct fs *fs, const struct seen *seen, struct slice key,
                       void (*done)(void *arg, int error), void *arg);
-/* Call instead of both when `seen` has been deleted on purpose as a bucket. */
+/* Drops a deliberately deleted bucket from the record of displaced buckets. Call it in place of
+ * bucket_watch_begin() and bucket_watch_end(). */
 void bucket_watch_drop(struct fs *fs, const struct seen *seen, void (*done)(void *arg, int error),
                        void *arg);
 

@@ -5,13 +5,13 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/store/state_io.h"
 
-/* Passes the copies of an open file's pages (page_diff.c). No invalidation may be in progress. */
+/* Saves or restores the copies of an open file's cached pages. No invalidation may be running. */
 void page_diff_state(struct state_io *io, struct inode *inode);
-/* Passes the names that an fsync of their directory must still sync (unsynced.c). */
+/* Saves or restores the names that an fsync of their directory must still sync (unsynced.c). */
 void unsynced_state(struct state_io *io, struct fs *fs);
 /* Returns true if a put of directory times is scheduled or in flight (dir_times.c). */
 bool dir_times_are_pending(const struct fs *fs);
-/* Passes the time of the root's last change, for which the store may have no record. */
+/* Saves or restores the time of the root's last change, for which the store may have no record. */
 void dir_times_state(struct state_io *io, struct fs *fs);
 
 #endif

@@ -1,5 +1,5 @@
-/* See handover.h. The passes do the work: lock_needs_rewrite() makes them run, and lock_write()
- * chooses the session of the entries. */
+/* Locks during a handover; see handover.h. lock_pass_run() rewrites each record for which
+ * lock_needs_rewrite() is true, and lock_write() chooses the session of the entries. */
 #include "fs/core/locks/handover.h"
 
 #include "fs/core/locks/locks_priv.h"
@@ -65,7 +65,7 @@ size_t locks_watch_count(const struct fs *fs)
     return count;
 }
 
-/* The table keeps its order, which F_GETLK shows. */
+/* Saves or restores a file's lock table. Keeps its order, which F_GETLK shows. */
 static void table_state(struct state_io *io, struct lock_table *table)
 {
     size_t count = state_count(io, table->count);

@@ -11,19 +11,19 @@
 #include "fs/core/locks/locks.h"
 #include "fs/core/store/state_io.h"
 
-/* Starts rewriting the lock records for `mode`. LOCKS_PARKED needs settled locks in LOCKS_LISTED,
- * and uses `placeholder`, which the other modes ignore. */
+/* Starts rewriting this mount's lock records for `mode`. LOCKS_PARKED moves the locks to the
+ * session `placeholder` for a handover, and requires LOCKS_LISTED and locks_are_settled(). */
 void locks_set_mode(struct fs *fs, enum locks_mode mode, struct toystore_op placeholder);
-/* Returns true if every record matches the mode, and no request is queued or being answered. */
+/* Returns true if all lock records match the last locks_set_mode(), and no request is pending. */
 bool locks_are_settled(const struct fs *fs);
 /* Returns true if a lock record is being read or written. */
 bool locks_are_busy(const struct fs *fs);
 bool locks_are_held(const struct fs *fs);
-/* Returns the number of watches in flight. They end only when their record changes. */
+/* Returns the number of requests that wait for a lock record to change, and end only then. */
 size_t locks_watch_count(const struct fs *fs);
 
-/* Passes the parked locks of an inode, whose content has been passed. After reading, the locks stay
- * parked until locks_set_mode() with LOCKS_SERVING. */
+/* Saves or restores an inode's locks for a handover, after content_state(). Restored locks stay
+ * under the placeholder session until locks_set_mode() with LOCKS_SERVING. */
 void locks_state(struct state_io *io, struct inode *inode);
 
 #endif

@@ -7,8 +7,8 @@
 
 struct fs;
 
-/* Appends one page, from memory alone. It has the files whose FILEID, in hexadecimal, is not less
- * than `from`. */
+/* Appends one page of the report of this mount's locks, without any I/O. It has the files whose
+ * FILEID, in hexadecimal, is not less than `from`. */
 void locks_report(struct fs *fs, struct slice from, struct buf *out);
 
 #endif

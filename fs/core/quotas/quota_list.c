@@ -18,8 +18,8 @@ struct ascent {
     unsigned depth;
 };
 
-/* An annex leads to its owner, which nothing may have looked up. The walk then goes on with the
- * annex that holds it. */
+/* Steps to the parent directory; returns false at the end. A hidden directory (annex) leads to its
+ * owner, and if the owner's parent is unknown, on to the hidden directory that contains it. */
 static bool ascend(struct fs *fs, struct ascent *ascent)
 {
     const struct inode *inode = directory_at(fs, ascent->directory);

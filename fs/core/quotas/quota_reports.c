@@ -32,7 +32,8 @@ static void flush_quota(struct fs *fs, struct quota *quota)
     quotas_ask_use(fs, quota);
 }
 
-/* `stored` is the usage that the counter last stored. It can lack this file system's additions. */
+/* Keeps a failed usage report for a retry, and estimates the usage meanwhile. `stored` is the last
+ * usage that the cluster stored, which can lack this file system's additions. */
 static void keep_report(struct quota *quota, const struct use_reply *stored)
 {
     const uint64_t at_least[QUOTA_KINDS] = {stored->bytes, stored->files};

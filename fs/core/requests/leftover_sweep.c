@@ -35,7 +35,7 @@ enum {
     ALL_REPLICAS = 255
 };
 
-/* A read in flight. Its note may end meanwhile. */
+/* A request in flight for a pending cleanup, which may be removed before the reply. */
 struct attempt {
     struct leftover_sweep *sweep;
     enum leftover_kind kind;
@@ -70,7 +70,7 @@ static void ask(struct leftover_sweep *sweep, const struct leftover *leftover,
     fs_submit(sweep->fs, &request, attempt_on_result, base_copy(&attempt, sizeof attempt));
 }
 
-/* A get from all replicas also completes a put that only one of them has accepted. */
+/* Builds a strict get. With `from_all`, it also completes a put that only one replica accepted. */
 static struct toystore_request get_of(struct slice key, bool from_all)
 {
     return (struct toystore_request){
@@ -98,7 +98,8 @@ static struct fs *find_user(const struct leftover_sweep *sweep, const struct toy
 
 /* ---- names ---- */
 
-/* A file system keeps the chunks of its own open files. An open file may yet get its first name. */
+/* Runs links_settle() for a pending cleanup, in the file system that has the file open, if any, so
+ * that its chunks stay. Skips an open file that may yet get its first name. */
 static void settle(struct leftover_sweep *sweep, const struct leftover *leftover)
 {
     struct fs *user = find_user(sweep, &leftover->file);
@@ -151,7 +152,7 @@ static void late_on_session(struct leftover_sweep *sweep, struct leftover *lefto
         ask(sweep, leftover, get_of(leftover->late.key, true), late_on_fenced);
 }
 
-/* Gives the entry a new version with the same content. */
+/* Builds a conditional put that gives the entry a new version with the same content. */
 static struct toystore_request renewal_of(struct slice key, const struct toystore_version *entry)
 {
     return (struct toystore_request){.type = TOYSTORE_PUT,
@@ -164,8 +165,8 @@ static struct toystore_request renewal_of(struct slice key, const struct toystor
                                      .attributes = entry->attributes};
 }
 
-/* The put can replace nothing once the entry has another version, or its session is retired. Only a
- * plain reference is renewed: the version of any other entry is also that of its file. */
+/* Fences a put of unknown outcome before the cleanup: gives its target entry a new version, or, if
+ * that would change the file's version too, waits until the put's session is retired. */
 static void late_on_read(struct leftover_sweep *sweep, struct leftover *leftover,
                          const struct toystore_result *result)
 {
@@ -206,8 +207,8 @@ static void session_on_answer(struct leftover_sweep *sweep, struct leftover *lef
 
 /* ---- all notes ---- */
 
-/* Storage nodes retire a session that they do not know only after an unbroken series of
- * questions, so such a note is tried at every step. */
+/* Starts one attempt at a pending cleanup, and schedules the next. One that waits for a session is
+ * tried at every step: nodes retire an unknown session only after uninterrupted queries. */
 static void try_note(struct leftover_sweep *sweep, struct leftover *leftover, uint64_t now_ns)
 {
     struct file_key record;
@@ -236,7 +237,8 @@ static bool has_majority(const struct leftover_sweep *sweep)
     return face->majority == NULL || face->majority(face->arg);
 }
 
-/* In the hurry, a note gets only the attempt that leftover_sweep_run_all() has asked for. */
+/* Returns true if a cleanup should be tried now; at shutdown, only after
+ * leftover_sweep_run_all(). */
 static bool is_due(const struct leftover_sweep *sweep, const struct leftover *leftover,
                    uint64_t now_ns)
 {

@@ -1,6 +1,6 @@
 /* leftover_sweep: finishes the cleanups that have failed in this process, or that an earlier one
- * has passed on (store/leftovers.h). It works while a majority is there, and has a file system of
- * its own. Call these functions on the thread of the face. */
+ * has passed on (store/leftovers.h). It works while a majority is reachable, and has a file system
+ * of its own. Call these functions on the thread of its `struct store_face`. */
 #ifndef TOYSTORE_FS_REQUESTS_LEFTOVER_SWEEP_H
 #define TOYSTORE_FS_REQUESTS_LEFTOVER_SWEEP_H
 
@@ -11,23 +11,23 @@ struct leftover_sweep {
     struct fs *fs;
     uint64_t timer;
     unsigned reads; /* in flight */
-    /* So long a name must go on referring to its file before its removal counts as failed. A sweep
+    /* How long a name must still refer to its file before its removal counts as failed. A sweep
      * that makes only one attempt sets it to 0. */
     unsigned still_named_ms;
 };
 
 void leftover_sweep_init(struct leftover_sweep *sweep, struct store_face face);
-/* Call it when the store answers no more requests. */
+/* Frees the sweep and its pending cleanups. Call it when the store answers no more requests. */
 void leftover_sweep_destroy(struct leftover_sweep *sweep);
 
-/* Tries every note now, whether it is due or not. */
+/* Tries every pending cleanup now, whether it is due or not. */
 void leftover_sweep_run_all(struct leftover_sweep *sweep);
-/* Begins no further attempt, for good. Those in progress go on. */
+/* Permanently stops starting cleanups. Those in progress go on. */
 void leftover_sweep_halt(struct leftover_sweep *sweep);
 
 /* ---- the end of the process ---- */
 
-/* Starts or ends the hurry, in which the file systems do not pause for readers. */
+/* Sets shutdown mode, in which garbage is deleted without a grace period for readers. */
 void leftover_sweep_hurry(struct leftover_sweep *sweep, bool is_hurried);
 
 enum sweep_progress {
@@ -42,7 +42,7 @@ enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep);
  * the next worker's. */
 bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep);
 
-/* Adds notes for the chunks that still wait for their deletion in any file system. */
+/* Records a pending cleanup for each chunk that still waits for its deletion in any file system. */
 void leftover_sweep_collect(struct leftovers *leftovers);
 
 #endif

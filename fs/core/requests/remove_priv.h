@@ -24,13 +24,13 @@ struct burying {
     void *arg;
 };
 
-/* Answers the caller, and frees `burying`. */
+/* Completes an unlink or rmdir: calls its callback with `error`, and frees `burying`. */
 void bury_end(struct burying *burying, int error);
-/* Returns NULL, after it has called `done`, if the name cannot be removed. */
+/* Allocates the state of an unlink or rmdir. For a refused name, calls `done` and returns NULL. */
 struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char *name, fs_done_fn *done,
                             void *arg);
-/* Deletes the version of the name that was read. The tombstone keeps its `extra`, and notes
- * the removal there. */
+/* Deletes the directory entry if it still has the version that was read. The tombstone keeps the
+ * entry's `extra` metadata, and records the removal there. */
 void bury_put_tombstone(struct burying *burying, toystore_done_fn *done);
 
 #endif

@@ -11,7 +11,7 @@
 
 static void rmdir_look(struct burying *burying);
 
-/* A caller that asks for the mark of a bucket knows what it removes, so nobody is warned. */
+/* Returns true if this rmdir deliberately deletes an S3 bucket, and so needs no warning. */
 static bool rmdir_means_bucket(const struct burying *burying)
 {
     return burying->mark && strcmp(burying->mark, XATTR_BUCKET_MARK) == 0;

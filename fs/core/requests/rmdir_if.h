@@ -8,8 +8,7 @@ struct seen;
 typedef bool fs_rmdir_check_fn(void *arg, const struct seen *directory);
 
 /* Like fs_rmdir(), but -ECANCELED unless `check` accepts the version of the directory that is
- * removed. `check` may run several times, with `arg`. Only for a face whose requests are all
- * strict. */
+ * removed. `check` may run several times, with `arg`. `fs` must use only strict quorums. */
 void fs_rmdir_if(struct fs *fs, uint64_t parent, const char *name, fs_rmdir_check_fn *check,
                  fs_done_fn *done, void *arg);
 

@@ -9,7 +9,8 @@
 
 #define XATTR_BUCKET_MARK "toystore.bucket"
 
-/* `seen` must not come from a listing alone, which lacks extended attributes. */
+/* Returns true if the entry is a directory that may have S3 bucket settings. `seen` must not come
+ * from a listing alone, which lacks extended attributes. */
 static inline bool seen_has_bucket_mark(const struct seen *seen)
 {
     return seen->kind == TOYSTORE_DIRECTORY &&

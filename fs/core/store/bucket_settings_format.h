@@ -25,8 +25,8 @@ struct bucket_settings {
     bool lifecycle_paused; /* a restore or mirror brought them, and they do nothing */
 };
 
-/* An empty value gives the zero value. Returns false if the value is malformed or in a newer
- * format. ret->lifecycle borrows from `value`. */
+/* Decodes a bucket's settings; an empty value gives the defaults. Returns false if the value is
+ * malformed or in a newer format. ret->lifecycle borrows from `value`. */
 bool bucket_settings_decode(struct slice value, struct bucket_settings *ret);
 void bucket_settings_encode(const struct bucket_settings *settings, struct buf *out);
 /* Returns NULL if a bucket may go from `from` to `to`, and otherwise the rule that forbids it:

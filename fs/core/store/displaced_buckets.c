@@ -34,7 +34,7 @@ static void append(struct buf *out, const struct displaced_bucket *entry)
     pack_bytes(out, entry->name);
 }
 
-/* Returns false if the entry goes. */
+/* Applies a bucket's rename or deletion to `entry`. Returns false if the entry must be dropped. */
 static bool edit_entry(const struct edit *edit, struct displaced_bucket *entry)
 {
     bool is_subject = slice_equal(entry->id, edit->subject.id);

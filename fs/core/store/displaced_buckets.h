@@ -36,8 +36,8 @@ struct displacement {
     struct slice former, name; /* are copied */
 };
 
-/* Changes the record durably. Calls `done` exactly once, and never before it returns. -EPERM: the
- * record is full. */
+/* Durably applies `change` to the record of renamed or removed buckets with object lock. Calls
+ * `done` exactly once, and never before it returns. -EPERM: the record is full. */
 void displaced_buckets_change(const struct store_face *face, struct displacement change,
                               void (*done)(void *arg, int error), void *arg);
 

@@ -1,4 +1,4 @@
-/* leftovers: see leftovers.h. This file keeps and encodes the notes, and sends no request. */
+/* leftovers: see leftovers.h. Keeps and encodes pending cleanups, and sends no request. */
 #include "fs/core/store/leftovers.h"
 
 #include "fs/core/store/state_io.h"
@@ -34,7 +34,7 @@ struct leftover *leftovers_find(const struct leftovers *leftovers, enum leftover
     return found;
 }
 
-/* Returns the note, which may have existed, or NULL if there are too many. */
+/* Finds or adds a pending cleanup, and returns it. Returns NULL if there are too many. */
 static struct leftover *add(struct leftovers *leftovers, enum leftover_kind kind,
                             const struct toystore_op *file, struct slice key, uint64_t due_ns)
 {
@@ -178,7 +178,7 @@ bool leftovers_are_hurried(const struct fs *fs)
 
 /* ---- the stored form ---- */
 
-/* Passes the members before the pieces. The keys that it reads are borrowed from the input. */
+/* Saves or restores a pending cleanup, except for its `pieces`. Restored keys borrow the input. */
 static void head_state(struct state_io *io, struct leftover *leftover)
 {
     uint64_t kind = state_number(io, leftover->kind);

@@ -67,28 +67,29 @@ struct leftovers {
 };
 
 void leftovers_init(struct leftovers *leftovers);
-/* Frees the notes, and detaches the file systems that remain. */
+/* Frees the pending cleanups, and detaches the file systems that remain. */
 void leftovers_destroy(struct leftovers *leftovers);
 
 /* ---- for the file layer ---- */
 
-/* Lists the file system in the process, if it is not yet. Its first request does this, because
+/* Adds `fs` to the process's list of file systems, once. Its first request does this, because
  * fs_new() may run on another thread. */
 static inline void leftovers_join(struct fs *fs)
 {
     if (fs->face.leftovers && !list_linked(&fs->sibling))
         list_push_back(&fs->face.leftovers->file_systems, &fs->sibling);
 }
-/* Notes that the name `key` of the file may go. An empty key also stands for a file record that is
- * put before its first name. */
+/* Records a pending cleanup before the file's name `key` is removed. An empty key also stands for a
+ * file record that is stored before its first name. */
 void leftovers_note_name(struct fs *fs, const struct toystore_op *file, struct slice key);
-/* Adds the put of a first name to the note with the empty key. `over` NULL: it was refused. */
+/* Records in a new file's pending cleanup that a put of its first name `key` may replace the
+ * version `over`. NULL clears that, after the put was refused. */
 void leftovers_note_put(struct fs *fs, const struct toystore_op *file, struct slice key,
                         const struct toystore_op *over);
-/* Ends the note of a name, or makes it due for the sweep if its cleanup has failed. */
+/* Removes the pending cleanup of the name `key` if it has succeeded, or else schedules a retry. */
 void leftovers_end_name(struct fs *fs, const struct toystore_op *file, struct slice key,
                         bool has_succeeded);
-/* Notes a piece whose deletion was given up. */
+/* Records a pending cleanup for a chunk or page whose deletion was given up. */
 void leftovers_note_piece(struct fs *fs, const struct toystore_op *file,
                           struct leftover_piece piece);
 void leftovers_note_session(struct fs *fs);
@@ -102,8 +103,8 @@ struct leftover *leftovers_find(const struct leftovers *leftovers, enum leftover
 void leftovers_remove(struct leftovers *leftovers, struct leftover *leftover);
 
 void leftovers_encode(const struct leftovers *leftovers, struct buf *out);
-/* Adds the notes in `bytes`, due at once. Returns 0; -EPROTO for the format of a later release; or
- * -EBADMSG, after it has added the notes before the malformed one. */
+/* Decodes pending cleanups from `bytes`, and adds them as due now. Returns 0; -EPROTO for the
+ * format of a later release; or -EBADMSG, after adding those before the malformed one. */
 int leftovers_decode(struct leftovers *leftovers, struct slice bytes);
 
 #endif

@@ -38,14 +38,14 @@ uint64_t state_number(struct state_io *io, uint64_t value);
 size_t state_count(struct state_io *io, size_t count);             /* of the items that follow */
 struct slice state_bytes(struct state_io *io, struct slice bytes); /* borrowed from the input */
 
-/* Passes an integer, a bool or an enum. */
+/* Serializes or deserializes an integer, a bool or an enum, depending on the direction of `io`. */
 #define STATE_FIELD(io, field)                                                                     \
     do {                                                                                           \
         uint64_t state_value = state_number(io, (uint64_t)(field));                                \
         (field) = (__typeof__(field))state_value;                                                  \
     } while (0)
 
-/* When these read, the old value must own nothing. NULL stays NULL. */
+/* These save or restore a value, which may be NULL. A restore does not free the old value. */
 void state_blob(struct state_io *io, struct blob **blob);
 void state_text(struct state_io *io, char **text);
 void state_op(struct state_io *io, struct toystore_op *op);
