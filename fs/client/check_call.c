@@ -88,7 +88,7 @@ static void call_on_reply(struct pending *pending, const struct frame *frame)
         fail(call, slice_str("the node's reply is malformed"));
 }
 
-/* Returns false if the connection is lost. */
+/* Sends one check request, and waits for its reply. Returns false if the connection is lost. */
 static bool ask_once(struct call *call, const struct check_request *request)
 {
     struct buf params = {0};
@@ -117,8 +117,8 @@ static bool reconnect(struct call *call)
     return true;
 }
 
-/* The node goes on with a check without its command for as long as the check has run, up to ten
- * minutes, so the command tries that long to get back to it. */
+/* Sends a check request, and reconnects if needed. Retries for as long as the check has run, up to
+ * ten minutes, since the node keeps an unattended check alive that long. */
 static void ask(struct call *call, const struct check_request *request)
 {
     uint64_t age_ms = stall_ms(&call->age, 1);

@@ -60,7 +60,8 @@ struct class_edit {
     uint8_t settings[CLASS_SETTINGS]; /* CLASS_INHERITED: leave it as it is */
 };
 
-/* A class can also be removed by the path under which it is listed; its directory may be gone. */
+/* Returns the index of the directory's storage class, or list->count. A removal also matches by
+ * `path`, because the directory may be gone. */
 static size_t find_item(const struct class_list *list, const struct class_edit *edit,
                         struct slice path)
 {
@@ -73,7 +74,7 @@ static size_t find_item(const struct class_list *list, const struct class_edit *
     return list->count;
 }
 
-/* Returns an exit status. */
+/* Adds, changes or removes a directory's storage class in `list`. Returns an exit status. */
 static int apply_edit(struct class_list *list, const struct class_edit *edit)
 {
     struct slice path = slice_str(edit->path);

@@ -13,14 +13,14 @@ struct stored_classes {
     struct class_list list; /* borrows from `value` */
 };
 
-/* Returns false after printing the cause and setting client->exit_status. The caller frees *ret
- * whatever the result. */
+/* Reads all storage classes. Returns false after printing the cause and setting
+ * client->exit_status. The caller frees *ret whatever the result. */
 bool stored_classes_read(struct store_client *client, struct stored_classes *ret);
 void stored_classes_free(struct stored_classes *stored);
 /* Returns false, after printing the cause, unless all members support classes. */
 bool cluster_has_classes(struct store_client *client);
-/* Changes those of the directory's CLASS_SETTINGS settings that are not CLASS_INHERITED in
- * `settings`; NULL removes its class. Returns an exit status. */
+/* Sets a directory's storage class from the CLASS_SETTINGS values in `settings`, skipping those
+ * that are CLASS_INHERITED. NULL removes the class. Returns an exit status. */
 int class_change(struct store_client *client, const char *path, const uint8_t *settings);
 /* Prints that the directory has no class of its own, and returns EXIT_NO. */
 int class_complain_of_none(const char *path);

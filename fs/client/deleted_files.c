@@ -38,7 +38,7 @@ static void read_key(struct remote *remote, struct slice key, struct reading *re
     remote_call(remote, &get, reading_on_result, reading);
 }
 
-/* The record may still list a name from which the file was renamed. */
+/* Returns true if each name in a file record was unlinked or renamed, and at least one unlinked. */
 static bool is_deleted(struct remote *remote, struct slice record_key)
 {
     struct toystore_op file = op_to_public(key_file(record_key));
@@ -59,8 +59,8 @@ static bool is_deleted(struct remote *remote, struct slice record_key)
     return is_explained && has_removal;
 }
 
-/* After a rollback, one history may have removed a name while the other has written the file. The
- * merge gives that file a name again, or records a loss that promises it in lost+found. */
+/* Returns true if a node may have been rolled back. One history may then have unlinked a file that
+ * the other has written, and their merge must still be able to give that file a name. */
 static bool may_have_two_histories(struct remote *remote)
 {
     char cause[PENDING_TEXT_SIZE];

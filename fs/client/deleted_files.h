@@ -6,9 +6,9 @@
 
 #include "client/check_call.h"
 
-/* Deletes the unreachable files of the report all of whose names are known to have been removed.
- * Returns true if there were any; the report is then out of date. Deletes nothing while a merge is
- * unfinished, or a loss `outdated` is unacknowledged. */
+/* Deletes each unreachable file in `report` whose names were all unlinked. Returns true if there
+ * were any; the report is then out of date. Deletes nothing while the histories of a rolled-back
+ * node are being merged, or a data loss with the cause `outdated` is unacknowledged. */
 bool deleted_files_finish(struct remote *remote, const struct check_report *report);
 
 #endif

@@ -7,7 +7,7 @@
 #include "client/store_io.h"
 #include "io/temporary_file.h"
 
-/* It must not be moved. */
+/* A FIFO of directories that overflows into a temporary file. It must not be moved. */
 struct directory_queue {
     struct fifo held; /* struct vfs_node *; they precede the paths */
     struct temporary_file file;
@@ -19,7 +19,7 @@ struct directory_queue {
 
 void directory_queue_init(struct directory_queue *queue);
 void directory_queue_free(struct directory_queue *queue);
-/* `directory` is from a lookup of its path. */
+/* Appends `directory`, which must come from a lookup by path, to the queue. */
 void directory_queue_push(struct directory_queue *queue, struct vfs_node *directory);
 /* Returns a reference to the next directory, or NULL at the end or if `io` has failed. */
 struct vfs_node *directory_queue_pop(struct directory_queue *queue, struct store_io *io);

@@ -6,7 +6,7 @@
 
 #include "client/remote.h"
 
-/* Blocks for one read. Returns false also if that fails, so that the version counts as lost. */
+/* Returns true if `history --forget` erased this object version; false also if the read fails. */
 bool version_is_forgotten(struct remote *remote, const struct toystore_op *identity);
 
 #endif

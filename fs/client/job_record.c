@@ -32,7 +32,7 @@ static void end_on_read(void *arg, const struct toystore_result *result)
         end->failures = json_object();
 }
 
-/* Returns true if the record has changed. */
+/* Updates the list of failed jobs with the outcome of a run. Returns true if it has changed. */
 static bool apply_outcome(const struct job_end *end)
 {
     if (end->outcome == JOB_SUCCEEDED)
@@ -43,7 +43,7 @@ static bool apply_outcome(const struct job_end *end)
     return true;
 }
 
-/* A malformed record is replaced. */
+/* The setting_edit_fn that updates the record of failed jobs. Replaces a malformed record. */
 static bool edit_record(struct store_client *client, void *arg, struct toystore_op *ret_version,
                         struct buf *ret_value)
 {

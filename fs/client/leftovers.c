@@ -26,7 +26,7 @@ struct command_leftovers *command_leftovers_begin(struct remote *remote)
     return own;
 }
 
-/* Replaces the content of `spool` with `notes`. Returns 0 or a negative errno. */
+/* Saves the unfinished cleanups `notes` in the local spool file. Returns 0 or a negative errno. */
 static int write_spool(struct spool *spool, const char *cluster, struct leftovers *notes)
 {
     struct spool_place place = leftovers_spool_place(cluster, NULL);

@@ -7,11 +7,11 @@
 
 struct command_leftovers;
 
-/* Makes the file systems on `remote` note their cleanups. */
+/* Starts tracking the unfinished cleanups of deleted files in all file systems on `remote`. */
 struct command_leftovers *command_leftovers_begin(struct remote *remote);
-/* Tries once to finish what earlier processes of this user have left in the spool. */
+/* Tries once to finish the cleanups that this user's earlier processes saved on this machine. */
 void command_leftovers_sweep(struct command_leftovers *own, struct remote *remote);
-/* Spools what is unfinished, and frees `own`. Sends no request. */
+/* Saves the unfinished cleanups locally for a later process, and frees `own`. Sends no request. */
 void command_leftovers_end(struct command_leftovers *own);
 
 #endif

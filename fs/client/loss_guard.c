@@ -112,7 +112,8 @@ static int deliver_spooled(struct guard_check *check, const char *copy)
                : refuse_unchecked(copy, "cannot record a loss that waits on this machine", "");
 }
 
-/* A loss that is only possible would list paths, so it cannot stop a copy that removes nothing. */
+/* Waits until no member has an unrecorded data loss, and returns an exit status. Without removals,
+ * a merely possible loss is ignored: it would list paths, and so could not stop the copy. */
 static int wait_for_members(struct guard_check *check, const char *copy,
                             const struct removals *removals)
 {

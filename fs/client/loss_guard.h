@@ -14,10 +14,11 @@
 #include "client/client.h"
 #include "client/loss_match.h"
 
-/* Checks only that the current record of losses has no loss without paths. */
+/* Refuses a mirror or backup if an unacknowledged data loss may affect any file at all. */
 int loss_guard_check(struct store_client *client, const char *copy);
-/* Checks all losses. Call it after listing the files, and before passing on the first change. It
- * delivers the losses that wait on this machine, and waits a few seconds for those of members. */
+/* Refuses a mirror or backup if an unacknowledged data loss may explain one of its removals, or
+ * affect any file. Call it after listing the files, before the first change. It first records the
+ * losses spooled on this machine, and waits a few seconds for members to record theirs. */
 int loss_guard_check_removals(struct store_client *client, const char *copy,
                               const struct removals *removals);
 
@@ -27,8 +28,7 @@ int loss_guard_last_acknowledged(struct store_client *client, const char *copy, 
  * of the removals. Call it after loss_guard_check_removals(). */
 int loss_guard_check_acknowledged(struct store_client *client, const char *copy, uint64_t id,
                                   const struct removals *removals, bool *ret_may_explain);
-/* Sets *ret_is_outdated if a loss that was acknowledged after the loss `id` may have set any file
- * back. */
+/* Sets *ret_is_outdated if a data loss acknowledged after loss `id` may have rolled files back. */
 int loss_guard_check_outdated(struct store_client *client, const char *copy, uint64_t id,
                               bool *ret_is_outdated);
 

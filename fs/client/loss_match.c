@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-/* What the paths of one loss have in common with the removals. */
+/* The paths and file names that occur both in a data loss and among a copy's removals. */
 struct overlap {
     struct map paths; /* a set: the removed ones that are at or above a path of the loss */
     struct map names; /* a set: the last components that both have */
@@ -51,7 +51,7 @@ static bool ends_component(const char *path, size_t size)
     return size == 0 || path[size] == '\0' || path[size] == '/';
 }
 
-/* A loss lists a bounded number of paths, so these are in memory while the removals pass by. */
+/* Finds the removals that match a lost path, one of its ancestors, or its last component. */
 static void find_overlap(const struct loss *loss, const struct removals *removals,
                          struct overlap *ret)
 {
@@ -81,20 +81,20 @@ static void find_overlap(const struct loss *loss, const struct removals *removal
     overlap_free(&lost);
 }
 
-/* A loss in snapshots has left the current files intact. */
+/* Returns true unless the data loss affects only snapshots. */
 static bool concerns_current_files(const struct loss *loss)
 {
     return strcmp(loss->cause, loss_cause_word(LOSS_SNAPSHOT)) != 0;
 }
 
-/* A node that was set back lists only the files whose versions it has seen conflict. */
+/* A rolled-back node lists only the files that it has seen conflict, so others may be affected. */
 bool loss_is_unnamed(const struct loss *loss)
 {
     return strcmp(loss->cause, loss_cause_word(LOSS_OUTDATED)) == 0 ||
            (concerns_current_files(loss) && loss_next_path(loss, NULL) == NULL);
 }
 
-/* Returns true for the key of a name or file whose path the finder could not determine. */
+/* Returns true if a lost "path" is really an internal key, whose path could not be determined. */
 static bool is_unresolved(const char *path)
 {
     struct slice key = slice_str(path);
@@ -102,7 +102,7 @@ static bool is_unresolved(const char *path)
            key_has_prefix(key, KEY_CHUNKS) || key_has_prefix(key, KEY_PAGES);
 }
 
-/* Settings have no names in the tree. A version whose data is lost stays listed in its bucket. */
+/* Returns true if `path` is a setting or an object version, whose loss removes no file name. */
 static bool takes_no_name(const char *path)
 {
     return path_is_within(path, KEY_RESERVED) || strstr(path, "?versionId=") != NULL ||
@@ -118,8 +118,8 @@ static bool is_at_or_below_removal(const struct overlap *overlap, const char *pa
     return false;
 }
 
-/* A lost file record takes all hard links of the file, but only one of them is listed. And the
- * directory of a path may have been moved into the copied one since the loss. */
+/* Returns true if a lost path outside the copied directory may explain a removal inside it: through
+ * a hard link, or because its parent has been moved there since the loss. */
 static bool outside_path_may_explain(const char *path, const struct removals *removals,
                                      const struct overlap *overlap, path_probe_fn *probe, void *arg)
 {

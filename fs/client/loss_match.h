@@ -10,7 +10,7 @@
 #include "base/scratch.h"
 #include "rules/loss_list.h"
 
-/* What a mirror or an incremental backup would remove. Starts zeroed, except for `directory`. */
+/* The paths that a mirror or incremental backup would remove. Set `directory`; zero the rest. */
 struct removals {
     const char *directory; /* the clean path in the store that is copied; borrowed */
     bool has_buckets;      /* versions of S3 objects may be removed too; they have no paths */
@@ -29,14 +29,14 @@ bool removals_are_empty(const struct removals *removals);
 void removals_free(struct removals *removals);
 
 enum path_state { PATH_IS_FILE, PATH_IS_DIRECTORY, PATH_IS_MISSING_OR_UNREADABLE };
-/* Returns what has this path in the store now. A file is anything but a directory. */
+/* Returns the current type of `path` in the store. Anything but a directory counts as a file. */
 typedef enum path_state path_probe_fn(void *arg, const char *path);
 
-/* Returns true if the loss may have changed any file: it names none, or its cause is outdated. */
+/* Returns true if a data loss may affect any file: it lists no paths, or a node was rolled back. */
 bool loss_is_unnamed(const struct loss *loss);
-/* Returns true if the loss may be the cause of one of the removals. *ret_path is then the listed
- * path that may be, or NULL if the loss does not list all of its paths. After an error of the
- * scratch space, any listed path may be. */
+/* Returns true if the data loss may be the cause of one of the removals. *ret_path is then the
+ * suspected lost path, or NULL if the loss does not list all of its paths. After an error of the
+ * scratch space, every listed path is suspected. */
 bool loss_may_explain(const struct loss *loss, const struct removals *removals,
                       path_probe_fn *probe, void *arg, const char **ret_path);
 

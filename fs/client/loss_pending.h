@@ -5,7 +5,7 @@
 
 #include "client/remote.h"
 
-/* By ascending certainty that there is such a loss. */
+/* Whether a member knows of a data loss that is not recorded yet, by ascending certainty. */
 enum pending_state {
     PENDING_NONE,
     PENDING_POSSIBLE, /* a storage node that is up does not answer, or is examining a finding */
@@ -14,11 +14,11 @@ enum pending_state {
 
 enum { PENDING_TEXT_SIZE = 160 };
 
-/* Unless the result is PENDING_NONE, `ret_cause` is a sentence that names the member. */
+/* Asks members for unrecorded data losses. Unless PENDING_NONE, `ret_cause` names the member. */
 enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDING_TEXT_SIZE]);
 
-/* Returns true if a storage node is still examining findings, or has yet to learn that their loss
- * is acknowledged. */
+/* Returns true if a storage node is still examining suspected data losses, or has yet to learn that
+ * they are acknowledged. */
 bool loss_pending_is_unsettled(struct remote *remote);
 
 #endif

@@ -34,8 +34,8 @@ static void answer_on_result(void *arg, const struct toystore_result *result)
     buf_append(&answer->value, result->versions[0].value.data, result->versions[0].value.size);
 }
 
-/* The caller frees the value. The connection is never used again once it is lost, so no callback
- * outlives the answer. */
+/* Sends a request, and waits for its answer, whose value the caller frees. A lost connection is
+ * never used again, so no callback runs after the return. */
 static struct answer submit_and_wait(struct remote *remote, struct store_face face,
                                      struct toystore_request request)
 {
@@ -54,7 +54,8 @@ static struct toystore_request get_of(struct slice key)
 
 /* ---- the lists ---- */
 
-/* A member's loss is pending before it is recorded, so the members are asked first. */
+/* Returns true if no data loss is pending or unacknowledged. Asks the members before it reads the
+ * record, so that a loss that is recorded meanwhile is not missed. */
 static bool is_all_acknowledged(struct remote *remote)
 {
     char cause[PENDING_TEXT_SIZE];
@@ -108,7 +109,7 @@ static bool is_of_listed_file(const struct lost_files *lost, struct slice key)
     return reported_files_cover(buf_slice(&lost->files), reported_id_of(key, false));
 }
 
-/* A lost page is listed under the file that it belongs to. */
+/* Returns true if the file's record, or the file as a whole, is listed as lost. */
 static bool has_listed_record(const struct lost_files *lost, const struct toystore_op *file)
 {
     struct file_key record;

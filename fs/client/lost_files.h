@@ -15,7 +15,7 @@ struct lost_files {
     struct buf files; /* see rules/reported_ids.h; empty while a loss is unacknowledged */
 };
 
-/* Reads the current lists. No call may be in progress. The caller frees *ret. */
+/* Reads the cluster's lists of lost data. No call may be in progress. The caller frees *ret. */
 void lost_files_read(struct store_client *client, struct lost_files *ret);
 void lost_files_free(struct lost_files *lost);
 static inline bool lost_files_are_none(const struct lost_files *lost)
@@ -23,7 +23,8 @@ static inline bool lost_files_are_none(const struct lost_files *lost)
     return lost->parts.size + lost->files.size == 0;
 }
 
-/* Returns true if an open file lacks a chunk or a page. Sends no request if nothing is listed. */
+/* Returns true if an open file lacks a chunk or an extent page because of an acknowledged loss.
+ * Sends no request if `lost` is empty. */
 bool lost_files_have_data(const struct lost_files *lost, struct store_io *io,
                           struct vfs_file *file);
 /* Returns true if `failed`, a call for the entry `name` of `directory`, has failed because that
@@ -31,14 +32,14 @@ bool lost_files_have_data(const struct lost_files *lost, struct store_io *io,
 bool lost_files_have_name(const struct lost_files *lost, struct store_io *io,
                           const struct vfs_node *directory, const char *name,
                           const struct reply *failed);
-/* Returns true if the record of this file is listed. A stat of such a file may succeed, with the
- * attributes that its name had at first. */
+/* Returns true if the file's record is listed as lost. A stat of such a file may still succeed,
+ * with the original attributes of its directory entry. */
 bool lost_files_list_record(const struct lost_files *lost, const struct toystore_op *file);
-/* Opens the entry, and combines the tests of its data and its name. */
+/* Returns true if the file `name` in `directory` is unreadable because of an acknowledged loss. */
 bool lost_files_have(const struct lost_files *lost, struct store_io *io, struct vfs_node *directory,
                      const char *name);
-/* For a record whose key is not known, after a read has found it corrupt: returns true if the
- * nodes have nothing to report about it any more. No call may be in progress. */
+/* Returns true if files are listed as lost and all losses are acknowledged. Use it after a read has
+ * found a corrupt record whose key is unknown. No call may be in progress. */
 bool lost_files_have_all(const struct lost_files *lost);
 
 #endif

@@ -6,7 +6,7 @@
 #include "client/client.h"
 #include "client/store_io.h"
 
-/* Records the path unless it is recorded. A failure is ignored: the record only saves a search. */
+/* Stores the path of a mirror's source in the cluster. Ignores errors: it only saves a search. */
 void mirror_source_record(struct store_client *client, const char *directory);
 /* Reads the path with this hash into ret->text, which is "" if none is recorded. Returns 0 or a
  * negative errno. The caller clears *ret. */

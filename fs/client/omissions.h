@@ -4,7 +4,7 @@
 
 #include "client/client.h"
 
-/* Returns true if the snapshot is known to have the files of directories with snapshots off too. */
+/* Returns true if the snapshot is known to include even the directories that have snapshots off. */
 bool snapshot_is_complete(struct remote *remote, uint64_t time_us);
 /* Prints that the directory `path` may lack files. Call this for each topmost directory of an
  * incomplete snapshot for which vfs_may_have_transient_files() is true. */

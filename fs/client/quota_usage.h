@@ -14,8 +14,8 @@ struct quota_usage {
     char problem[240];             /* why the usage is unknown, or the last count has failed */
 };
 
-/* Sends `request` to the quota's counter. The reply of an older one gives USAGE_UNKNOWN.
- * Returns false if the connection is lost. */
+/* Asks the node that counts a quota for its usage; an older release gives USAGE_UNKNOWN. Returns
+ * false if the connection is lost. */
 bool usage_ask(struct remote *remote, const struct quota_item *item,
                struct use_aged_request request, struct quota_usage *ret);
 /* The callback of a quota_request() whose argument is a `struct quota_usage`. */

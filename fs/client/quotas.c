@@ -121,7 +121,7 @@ struct quota_edit {
     bool is_new;
 };
 
-/* If this fails, the nodes delete the usage of a removed quota, and correct that of a new one. */
+/* Discards a quota's stored usage. If this fails, the nodes delete or correct it later. */
 static void forget_usage(struct store_client *client, const struct quota_edit *edit)
 {
     struct quota_item item = *edit->wanted;
@@ -131,7 +131,7 @@ static void forget_usage(struct store_client *client, const struct quota_edit *e
         usage_ask(client->remote, &item, (struct use_aged_request){.action = USE_FORGET}, &usage);
 }
 
-/* Starts the first count, and waits until its result is stored. It goes on without this command. */
+/* Starts counting a new quota's usage, and waits for the result. The count outlives the command. */
 static void await_first_count(struct store_client *client, const struct quota_edit *edit)
 {
     struct use_aged_request request = {.action = USE_SHOW, .unreported_ms = edit->is_new};
@@ -189,7 +189,7 @@ bool cluster_has_quotas(struct store_client *client)
     return false;
 }
 
-/* change_numbers_parse() reads the exact limits from this text. */
+/* Describes a quota for the log of administrative changes; change_numbers_parse() reads it. */
 static struct logged_change describe_quota(const char *path, unsigned long long bytes,
                                            unsigned long long files)
 {

@@ -10,7 +10,8 @@
 #include <time.h>
 
 #define NS_PER_S INT64_C(1000000000)
-/* Well within the range of a recorded setback, in case the nodes' clocks are corrected. */
+/* How often the cluster's time is read again. It is well within the range of a recorded clock
+ * setback (vfs/trusted_clock.h), in case the nodes' clocks are corrected. */
 #define REFRESH_NS      (10 * NS_PER_S)
 #define PROMPT_REPLY_NS NS_PER_S
 #define TIME_MAX_US     UINT64_C(9000000000000000) /* the year 2255; sums cannot overflow */

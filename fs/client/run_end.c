@@ -47,8 +47,9 @@ void run_stop_disconnected(const struct store_client *client)
     run_stop(EXIT_NO_QUORUM, client->node, "%s", remote_error(client->remote));
 }
 
-/* A pass over the tables of 100 million files takes minutes. Without its timers, a mirror would
- * fall silent and lose its lock meanwhile. No callback of the connection uses the space. */
+/* Runs after a cache miss of the scratch space. Exits on an error, and regularly polls the
+ * connection, or a mirror would lose its lock during minutes of work on large tables. No callback
+ * of the connection uses the scratch space. */
 static void spill_after_miss(void)
 {
     static unsigned misses;

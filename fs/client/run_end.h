@@ -12,7 +12,7 @@ _Noreturn void run_stop(int status, const char *object, const char *format, ...)
 /* Ends the process after a failure that has been printed. */
 _Noreturn void run_exit(int status);
 _Noreturn void run_stop_disconnected(const struct store_client *client);
-/* Makes these functions call `before_exit` with the exit status. */
+/* Makes run_stop() and run_exit() call `before_exit` with the exit status. */
 void run_at_exit(void (*before_exit)(int status));
 
 /* From now on, a failure of spill_space() ends the process before anything is read from it. Long

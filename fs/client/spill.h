@@ -6,8 +6,8 @@
 #include "base/scratch.h"
 
 struct scratch *spill_space(void);
-/* Returns true if the space has failed, so that nothing that was read from it may be used. Prints
- * the cause and the remedy the first time. */
+/* Returns true if the scratch space has had an error, so that no data read from it may be used.
+ * Prints the cause and the remedy the first time. */
 bool spill_has_failed(void);
 
 #endif

@@ -12,7 +12,8 @@ struct stripe {
     bool has_zones;
 };
 
-/* Returns false after printing the cause and setting client->exit_status. */
+/* Reads the stripe and replica counts. On failure, prints the cause and sets
+ * client->exit_status. */
 bool stripe_read(struct store_client *client, struct stripe *ret);
 
 #endif

@@ -58,7 +58,7 @@ int version_walk_open(const struct version_walk *walk, const struct object_versi
     return error == -ENODATA ? -ENOENT : error;
 }
 
-/* reply_store() keeps no bytes. */
+/* A reply with a copy of the object's key, which reply_store() would not keep. */
 struct key_reply {
     struct reply reply;
     char *key;
@@ -156,13 +156,14 @@ static void find_annexes(struct search *search)
         continue;
 }
 
-/* An empty annex counts too: its bucket may have lost the lists of its data files. */
+/* Returns true while some versioned bucket has not been found, and the search can go on. A bucket
+ * without version lists counts too, because it may have lost them. */
 static bool has_missing(const struct search *search)
 {
     return search->missing.count > 0 && !store_io_failed(search->walk->io);
 }
 
-/* Returns true if the directory has an annex of lists, which is then no longer missing. */
+/* Returns true if `directory` is a versioned bucket not seen before, and marks it as found. */
 static bool claim(struct search *search, const struct vfs_node *directory)
 {
     struct buf prefix = {0};
@@ -188,7 +189,8 @@ static void walk_bucket(struct version_walk *walk, struct vfs_node *bucket, stru
     free(name);
 }
 
-/* Claims the subdirectories of `directory`. If they are `in_scope`, also walks and queues them. */
+/* Looks for versioned buckets among the subdirectories of `directory`. With `in_scope`, also visits
+ * their versions, and queues all subdirectories. */
 static void search_directory(struct search *search, struct vfs_node *directory, bool in_scope)
 {
     struct version_walk *walk = search->walk;

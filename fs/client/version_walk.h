@@ -26,7 +26,7 @@ struct version_walk {
     unsigned errors; /* directories that could not be listed; each was printed */
 };
 
-/* `top` is a directory from a lookup of its path. Stops early if `io` fails. */
+/* Visits each versioned key below `top`, a directory looked up by path. Stops if walk->io fails. */
 void version_walk_run(struct version_walk *walk, struct vfs_node *top);
 /* Returns the next version of the current key that has a data file, or NULL. `*at` starts as 0. */
 const struct object_version *version_walk_next_data(const struct version_walk *walk, size_t *at);

@@ -32,7 +32,7 @@ static uint64_t now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* Digits at the end of a word belong to a name, as in "node2". */
+/* Skips the digits at `at` if they begin a word; those in a name such as "node2" stay. */
 static const char *skip_number(const char *line, const char *at)
 {
     if (at == line || at[-1] == ' ' || at[-1] == '(')

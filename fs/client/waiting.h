@@ -18,22 +18,22 @@ enum {
     WAITING_STALLED_MS = 900000
 };
 
-/* Sets the goal, a noun phrase, and clears the cause. The quiet time counts from the first goal of
- * a series, so that many short waits are explained too. */
+/* Sets GOAL in the message "waiting for GOAL: CAUSE", and clears CAUSE. The delay before it is
+ * printed counts from the first goal of a series, so that many short waits are explained too. */
 __attribute__((format(printf, 1, 2))) void waiting_for(const char *format, ...);
-/* Sets the cause, a sentence or "". Has no effect without a goal. */
+/* Sets CAUSE, a sentence or "", in "waiting for GOAL: CAUSE". Ignored before waiting_for(). */
 void waiting_because(const char *cause);
 void waiting_end(void);
-/* Sleeps, and prints the line when it is due. */
+/* Sleeps for `ms`, and prints the "waiting for" message when it is due. */
 void waiting_sleep(unsigned ms);
-/* Returns the number of lines so far. A display that redraws itself must not move above one. */
+/* Returns how many "waiting for" lines were printed, so that a redraw does not overwrite one. */
 unsigned waiting_lines(void);
 
-/* For the connection: `node` has given no useful reply for another `ms`, or has given one. */
+/* The connection calls these after another `ms` without a useful reply, and after such a reply. */
 void waiting_on_silence(const char *node, uint64_t ms);
 void waiting_on_reply(void);
 
-/* Starts out zeroed. */
+/* The last value of a progress indicator, and when it changed. Starts zeroed. */
 struct stall {
     uint64_t mark, since_ms;
 };

@@ -15,7 +15,7 @@
 #include "client/store_io.h"
 #include "tree/walker.h"
 
-/* It must not be moved. */
+/* A blocking walk over a directory tree. It must not be moved. */
 struct walk {
     struct store_io *io;
     struct walker *walker; /* for walker_skip() */
@@ -23,7 +23,8 @@ struct walk {
     bool is_woken;
 };
 
-/* `options` has no `wake` and no `edit_page`. For name order, its `sort_space` is spill_space(). */
+/* Starts a walk at `top`. options.wake and options.edit_page must be NULL. For name order, set
+ * options.sort_space to spill_space(). */
 void walk_begin(struct walk *walk, struct store_io *io, struct vfs_path top,
                 struct walk_options options);
 /* Returns the next step, or NULL at the end. Also returns NULL once `io` has failed, so the walk is

@@ -11,8 +11,7 @@
 typedef void barriers_change_fn(struct barriers *barriers, const struct stat *attr,
                                 struct slice acl);
 
-/* Reads the file at `path` with its extended attributes into `call`, through the overlay of `io`.
- */
+/* Reads `path` with its extended attributes into `call`. Returns 0 or a negative errno. */
 int access_inspect(struct store_io *io, const char *path, struct reply *call);
 /* Returns the access ACL among the attributes, or an empty slice. */
 struct slice access_acl_among(const struct vfs_xattr *xattrs, size_t count);

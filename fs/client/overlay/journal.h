@@ -1,5 +1,5 @@
-/* The receiver's journal: what it needs to finish a plan that it has begun to apply, and to tell
- * its own changes from local ones until then. Pure. */
+/* The journal of a mirror's receiver. It has the data needed to resume an interrupted plan of
+ * changes, and to distinguish the receiver's own changes from local ones. Pure. */
 #ifndef TOYSTORE_FS_CLIENT_OVERLAY_JOURNAL_H
 #define TOYSTORE_FS_CLIENT_OVERLAY_JOURNAL_H
 
@@ -8,7 +8,7 @@
 
 #include <toystore/toystore.h>
 
-/* An object that the receiver has created for a plan, as it was when it was complete. */
+/* A file or directory that a mirror's receiver has staged, in its state on completion. */
 struct staged {
     uint32_t entry; /* in the plan's tree */
     struct toystore_op file, version;
@@ -27,10 +27,10 @@ struct staged journal_staged_at(const struct journal *journal, uint64_t index);
 /* Appends the journal, which ends with the encoded `plan`. */
 void journal_encode(const struct journal *journal, const struct scratch_buf *plan,
                     struct scratch_buf *out);
-/* Sets *ret_plan_at to the offset of the plan. Returns false if the bytes are malformed. The caller
- * frees ret->staged whatever the result. */
+/* Decodes a mirror's journal, and sets *ret_plan_at to the offset of its plan of changes. Returns
+ * false if the bytes are malformed. The caller frees ret->staged whatever the result. */
 bool journal_decode(const struct scratch_buf *bytes, struct journal *ret, uint64_t *ret_plan_at);
-/* Decodes only `mirror` and `base_cut`, from the beginning of a journal or a mark. */
+/* Decodes only the fields `mirror` and `base_cut` of a journal. Returns false if malformed. */
 bool journal_decode_head(struct slice bytes, struct journal *ret);
 
 #endif

@@ -1,4 +1,5 @@
-/* The names under which a receiver keeps its notes and its staging directory. */
+/* The names of a mirror receiver's state files (*notes*) and of its staging directory. A *cut* is
+ * one state of the source, of which each side has a snapshot. */
 #ifndef TOYSTORE_FS_CLIENT_OVERLAY_NAMES_H
 #define TOYSTORE_FS_CLIENT_OVERLAY_NAMES_H
 
@@ -15,8 +16,8 @@
 #define NOTE_REFUSALS "refusals" /* those of the last run; see buckets/refusals.h */
 #define NOTE_KEPT     "kept"     /* see kept_buckets.h */
 
-/* Returns true if `name` is the file name of a note of this kind, and then sets *ret_path to the
- * hash of its receiver's path. */
+/* Returns true if `name` is that of a mirror's state file of this `kind` (NOTE_*), and then sets
+ * *ret_path to the hash of the receiving directory's path. */
 bool note_name_parse(const char *name, const char *kind, uint32_t *ret_path);
 
 #define STAGING_PREFIX MIRROR_STAGING_PREFIX

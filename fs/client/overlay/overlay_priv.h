@@ -29,7 +29,7 @@ struct overlay {
 
 /* Completes the zeroed `reply` like vfs_stat() of `path`, which starts at the root of the store. */
 void overlay_stat(struct overlay *overlay, const char *path, struct reply *reply);
-/* Returns the redirect at `path`, or NULL. */
+/* Returns the overlay's replacement for the directory at `path`, or NULL if it has none. */
 struct redirect *overlay_find_redirect(const struct overlay *overlay, struct slice path);
 
 #endif

@@ -24,7 +24,7 @@ static bool contents_differ(struct opened new, struct opened old)
     return differ;
 }
 
-/* Both lists are sorted by name. */
+/* Returns true if two files' extended attributes differ. Both lists must be sorted by name. */
 static bool xattrs_differ(const struct reply *new, const struct reply *old)
 {
     bool differ = old->error < 0 || new->count != old->count;

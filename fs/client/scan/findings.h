@@ -1,4 +1,4 @@
-/* Compares two states of a file in what a listing does not show. */
+/* Compares the contents and extended attributes of two versions of a file. */
 #ifndef TOYSTORE_FS_CLIENT_SCAN_FINDINGS_H
 #define TOYSTORE_FS_CLIENT_SCAN_FINDINGS_H
 
@@ -9,7 +9,8 @@ struct findings {
     bool xattrs_differ;
 };
 
-/* Compares two inspected files of one kind. If `old` is unreadable, it counts as different. */
+/* Compares the contents and extended attributes of two open files of the same type. An unreadable
+ * `old` counts as different. */
 struct findings findings_of(struct opened new, struct opened old);
 
 #endif

@@ -6,7 +6,7 @@
 
 enum { INSPECTOR_CALLS_MAX = 32 };
 
-/* Starts zeroed, except for the first two. */
+/* An iterator that opens the listed files ahead of use. Set the first two fields; zero the rest. */
 struct inspector {
     struct scanned_tree *scanned;
     const struct entry_list *entries;

@@ -9,7 +9,7 @@
 
 enum { NODE_CACHE_SIZE = 1021, NODE_CACHE_RESULTS = 4 };
 
-/* Starts zeroed. */
+/* A direct-mapped cache from a directory's entry number to its vfs node. Starts zeroed. */
 struct node_cache {
     struct {
         uint32_t entry;
@@ -19,7 +19,7 @@ struct node_cache {
     size_t result_count;
 };
 
-/* Where the directories are now. */
+/* The callbacks with which the cache looks up a directory that it lacks. */
 struct node_source {
     struct vfs_node *top;
     uint32_t (*parent_of)(void *arg, uint32_t entry);

@@ -52,7 +52,7 @@ struct scanned_tree {
     size_t name_count;
 };
 
-/* Both open `scanned`, which must not be moved afterwards. Changes to a live tree are durable. */
+/* These open `directory` in a snapshot, or live with durable changes. `scanned` must not move. */
 void scanned_tree_open_snapshot(struct scanned_tree *scanned, struct store_client *client,
                                 const char *directory, uint64_t time_us,
                                 enum scanned_tree_damage damage);
@@ -61,19 +61,17 @@ void scanned_tree_open_live(struct scanned_tree *scanned, struct store_client *c
 /* Waits for background work, and frees `scanned`, which may be zeroed or closed. */
 void scanned_tree_close(struct scanned_tree *scanned);
 
-/* Waits for a call that finds the top, and takes its node. The caller clears the reply. */
+/* Waits for the lookup `reply`, and makes its node the tree's root. The caller clears the reply. */
 void scanned_tree_take_top(struct scanned_tree *scanned, struct reply *reply);
-/* Makes `path`, which may be of any kind, the top, and follows symbolic links as the `flags` of a
- * vfs_path say. Returns 0, -ENOENT, -ENOTDIR, or for a link that cannot be followed -EXDEV or
- * -ELOOP. */
+/* Looks up `path`, of any file type, with the `flags` of a vfs_path, and makes it the tree's root.
+ * Returns 0, -ENOENT, -ENOTDIR, or for a symbolic link that cannot be followed -EXDEV or -ELOOP. */
 int scanned_tree_find(struct scanned_tree *scanned, const char *path, unsigned flags);
-/* Reads the tree below the top. `skipped` (or NULL) is a name in the top that is left out. Returns
- * true if that name exists. */
+/* Lists the whole tree into scanned->tree, except for the name `skipped` (or NULL) in its root.
+ * Returns true if that name exists. */
 bool scanned_tree_scan(struct scanned_tree *scanned, const char *skipped);
-/* Replaces the table by one that has the same directories under other numbers, and takes it over.
- */
+/* Replaces scanned->tree by `tree`, which has the same directories renumbered. Takes ownership. */
 void scanned_tree_renumber(struct scanned_tree *scanned, const struct tree *tree);
-/* Returns the row for a file of the store. `directory` is its node, or NULL for any other kind. */
+/* Builds a tree entry from a file's attributes. `directory` is its node; NULL for other types. */
 struct tree_entry scanned_entry_of(const struct stat *attr, struct vfs_identity identity,
                                    const struct vfs_node *directory);
 
@@ -83,18 +81,18 @@ struct tree_entry scanned_entry_of(const struct stat *attr, struct vfs_identity 
  * stop the run if another file has replaced a directory. The last NODE_CACHE_RESULTS results are
  * valid. */
 
-/* Returns the node of a directory, or of the top. */
+/* Returns the vfs node of `entry`, which is a directory or the tree's root. */
 struct vfs_node *scanned_tree_node(struct scanned_tree *scanned, uint32_t entry);
 struct vfs_path scanned_tree_path(struct scanned_tree *scanned, uint32_t entry);
 /* Returns the path of the name `name` in a directory. The result borrows the name. */
 struct vfs_path scanned_tree_child(struct scanned_tree *scanned, uint32_t directory,
                                    const char *name);
-/* Records that the caller has renamed a directory to `name` in `parent`, so that the functions
- * above still find it. The table keeps the old name. */
+/* Records that the caller has renamed the directory `entry` to `name` in `parent`, so that later
+ * lookups still find it. scanned->tree keeps the old name. */
 void scanned_tree_note_move(struct scanned_tree *scanned, uint32_t entry, uint32_t parent,
                             const char *name);
 
-/* Returns the vfs for one of these paths. */
+/* Returns the vfs to use with a result of scanned_tree_path() or scanned_tree_child(). */
 static inline struct vfs *scanned_tree_vfs(const struct scanned_tree *scanned, struct vfs_path path)
 {
     return path.at != NULL ? vfs_of(path.at) : scanned->io.vfs;
@@ -104,15 +102,15 @@ static inline struct vfs *scanned_tree_vfs(const struct scanned_tree *scanned, s
 
 /* Waits for a call, and returns its error. Stops the run if the cluster does not answer. */
 int scanned_tree_try(struct scanned_tree *scanned, struct reply *reply);
-/* Waits for a call, and stops the run if it has failed. The message names `entry` of `tree`, which
- * is the scanned one, or else a tree of scanned->directory. */
+/* Waits for a vfs call, and exits the process if it has failed. The message names `entry` of
+ * `tree`, which is scanned->tree or another tree of scanned->directory. */
 void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                        uint32_t entry);
 /* Like scanned_tree_wait(), and then clears the reply. */
 void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                          uint32_t entry);
-/* For a call on `path` that has failed: the first stops the run if the cluster does not answer, and
- * the second in any case. */
+/* These report a failed call on `path`, and exit the process: the first only if the cluster does
+ * not answer, and the second always. */
 void scanned_tree_stop_at_outage(const struct scanned_tree *scanned, const char *path,
                                  const struct reply *reply);
 _Noreturn void scanned_tree_stop(struct scanned_tree *scanned, const char *path,

@@ -38,7 +38,7 @@ static void add_entry(struct scanner *scanner, const struct walk_step *step)
     }
 }
 
-/* Stops the run at an entry or a listing that cannot be read, unless the tree hides it. */
+/* Handles an unreadable entry or directory: exits, unless the scan may leave such files out. */
 static void handle_failure(struct scanned_tree *scanned, const struct walk_step *step)
 {
     bool is_entry = step->event == WALK_UNREADABLE && step->depth > 0;

@@ -1,4 +1,4 @@
-/* copies_withdraw_abandoned(). A copy is abandoned if its claim is not renewed while we watch. */
+/* Cleans up after `cp` processes that have died, which no longer renew their heartbeat. */
 #include "client/trees/copy_tree.h"
 
 #include "client/store_io.h"
@@ -32,7 +32,7 @@ static int read_list(struct store_io *io, struct reading *reading)
                : client_complain("cannot read the list of unfinished copies", reading->reply.why);
 }
 
-/* Keeps only those suspects that are copies to `target`, and are unchanged in `now`. */
+/* Keeps in `suspects` only the copies to `target` (NULL: any) with the same heartbeat in `now`. */
 static void narrow_down(struct trash_list *suspects, struct trash_list *now, const char *target)
 {
     for (size_t i = suspects->count; i-- > 0;) {

@@ -126,7 +126,7 @@ static int run_copy(struct copier *copier)
 
 /* ---- before the copy ---- */
 
-/* Looks the source up where the remote shows it. Returns an exit status. */
+/* Checks that the source exists, and is a directory only with -r. Returns an exit status. */
 static int check_source(struct store_client *client, const struct tree_copy *copy)
 {
     struct lookup found;
@@ -141,7 +141,7 @@ static int check_source(struct store_client *client, const struct tree_copy *cop
     return status;
 }
 
-/* The copy checks this too, but a snapshot may take a minute. */
+/* Fails early if `target` exists, since taking the snapshot for the copy may need a minute. */
 static int check_target(struct store_client *client, const char *target)
 {
     struct lookup found;
@@ -156,7 +156,7 @@ static int check_target(struct store_client *client, const char *target)
     return status;
 }
 
-/* A walk over the current files would enter its own copy. */
+/* Refuses a target inside the source: without a snapshot, the walk would enter its own copy. */
 static int check_target_is_outside(struct store_client *client, const struct tree_copy *copy)
 {
     struct store_io io;

@@ -11,12 +11,12 @@ struct tree_copy {
     struct clone_totals totals;  /* the result */
 };
 
-/* Copies from the snapshot that the remote shows, or else from one that it takes. If history is
- * off, it copies the current files. Prints failures, and returns an exit status. */
+/* Copies a tree from the snapshot that client->remote has selected, or else from a new one; with
+ * snapshots off, from the current files. Prints failures, and returns an exit status. */
 int copy_tree(struct store_client *client, struct tree_copy *copy);
 
-/* Moves into the trash what dead processes have left of their copies to `target`, or with NULL to
- * any path. Takes 20 s if there is such a copy. Returns an exit status. */
+/* Moves the partial copies of dead `cp` processes into the trash: those to `target`, or with NULL
+ * all. Takes 20 s if there is such a copy. Returns an exit status. */
 int copies_withdraw_abandoned(struct store_client *client, const char *target);
 
 #endif

@@ -15,7 +15,7 @@ struct tree_removal {
     uint64_t freed;                /* names that this process has deleted */
 };
 
-/* Prints failures and how to undo the removal. Returns an exit status. */
+/* Removes the tree at removal->path. Prints failures and how to undo it. Returns an exit status. */
 int remove_tree(struct store_client *client, struct tree_removal *removal);
 
 #endif
