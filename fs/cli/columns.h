@@ -9,7 +9,7 @@
  * unless it has a control character or could be taken for a quoted name. The result lasts like
  * those of quote.h. */
 const char *columns_listed_name(struct slice name);
-/* The same for the path of `name` in `directory`, either of which may be empty. The root is "/". */
+/* Like columns_listed_name(), for the path `directory`/`name`. If both are empty, returns "/". */
 const char *columns_listed_path(const char *directory, struct slice name);
 
 /* Returns how many columns of a terminal the quoted `text` takes, whatever the locale. */

@@ -9,7 +9,7 @@
 /* The default of /proc/sys/fs/pipe-max-size. */
 enum { PIPE_SIZE = 1 << 20 };
 
-/* Nothing is read after the end, because a terminal reports it only once. */
+/* Polls standard input only while the read-ahead buffer has space and the input has not ended. */
 static void update_source(struct input *input)
 {
     input->is_ahead_complete = input->has_ended || input->ahead_size == input->piece_size;

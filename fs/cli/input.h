@@ -19,7 +19,7 @@ struct input {
     int error; /* of the read that has ended the input; 0: end of file */
 };
 
-/* `input` must not be moved afterwards. */
+/* Starts reading standard input in pieces of `piece_size` bytes. `input` must not be moved. */
 void input_open(struct input *input, struct remote *remote, size_t piece_size);
 void input_close(struct input *input);
 

@@ -73,7 +73,7 @@ static int child_start(struct runner *runner, struct job *job)
     return 0;
 }
 
-/* Sets the job's status, and moves the last child to its place. With an error, kills the child. */
+/* Stores the status of child `at` in its job, and removes the child. Kills it if `error` is set. */
 static void child_end(struct runner *runner, size_t at, int error)
 {
     int status = 0;

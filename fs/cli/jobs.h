@@ -21,7 +21,7 @@ struct jobs {
     size_t count;
 };
 
-/* Copies `name`, and borrows `arg`. */
+/* Adds a job that will call run(arg) in a child process. Copies `name`, and borrows `arg`. */
 void jobs_add(struct jobs *jobs, const char *name, job_fn *run, const void *arg);
 /* Starts the jobs in their order, and returns when all have ended, or after `timeout_ms`. The
  * caller must have no other threads. */

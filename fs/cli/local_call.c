@@ -76,9 +76,9 @@ int local_open_directory(const char *path, struct buf *ret)
     return 0;
 }
 
-/* Returns -EINVAL if the mount answers: it refuses an empty attribute name without asking its
- * cluster. In this namespace the kernel checks no permissions, which could need the cluster too.
- * For a mount that is too old to have attributes, the kernel itself returns -EOPNOTSUPP. */
+/* Tests whether a mount responds, and returns -EINVAL if so: it refuses an empty attribute name
+ * without asking its cluster. In this namespace the kernel checks no permissions, which could need
+ * the cluster too. For a mount too old for attributes, the kernel returns -EOPNOTSUPP. */
 static int probe(const char *path, struct buf *ret)
 {
     (void)ret;

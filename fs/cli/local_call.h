@@ -25,7 +25,7 @@ int local_call(local_call_fn *function, const char *path, unsigned timeout_ms, s
  * once the mount has answered nothing at all for LOCAL_CALL_TIMEOUT_MS. */
 int local_call_in_mount(local_call_fn *function, const char *path, const char *point,
                         struct buf *ret);
-/* For a child process that may outlive the command: closes this and all higher descriptors. */
+/* Closes all descriptors from `first_fd` up, in a child process that may outlive the command. */
 void local_close_from(int first_fd);
 
 #endif

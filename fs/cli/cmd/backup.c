@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-/* Prints the cluster's id, also if the index is from another cluster. */
+/* Checks a backup index, and prints the cluster's id, even if the index is from another cluster. */
 static int check_index(struct cli *cli)
 {
     char cluster[BACKUP_CLUSTER_SIZE];

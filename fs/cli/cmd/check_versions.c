@@ -53,7 +53,7 @@ static void note_problem(struct versions_checker *checker, const char *path,
         checker->report->summary.problem = slice_str("some object versions could not be read");
 }
 
-/* Takes over `path`. */
+/* Counts a lost or unreachable object version, and lists it in the check report. Frees `path`. */
 static void add_finding(struct versions_checker *checker, uint32_t kind, char *path)
 {
     struct check_report *report = checker->report;
@@ -91,7 +91,7 @@ static struct slice with_nul(const char *text)
     return slice_of(text, strlen(text) + 1);
 }
 
-/* Adds a data file to checker->names, with its place: its directory in the annex, and a slash. */
+/* Adds the name and the directory of an object version's data file to checker->names. */
 static void add_data_name(struct versions_checker *checker, const struct walk_step *step)
 {
     uint8_t type = NAME_EXISTS;
@@ -127,7 +127,7 @@ static void read_data_names(struct version_walk *walk)
     reply_clear(&annex);
 }
 
-/* Returns true if the key's list has the data file, or may have it among unfinished changes. */
+/* Returns true if the version list of `key` has `version`, is unreadable, or is being changed. */
 static bool may_be_listed(const struct version_walk *walk, const char *key,
                           const struct object_version *version)
 {
@@ -152,7 +152,7 @@ static bool data_exists(const struct version_walk *walk, struct vfs_path path, s
     return error == 0;
 }
 
-/* A data file outlives its list if the cluster loses that list. */
+/* Reports a data file that no version list names; a repair adds it to its list instead. */
 static void check_unlisted(const struct version_walk *walk, struct vfs_path path, const char *place)
 {
     struct versions_checker *checker = walk->arg;
@@ -195,7 +195,8 @@ static void index_findings(struct versions_checker *checker)
     }
 }
 
-/* The nodes have found the same differences, but cannot name their versions. */
+/* Removes the nodes' findings about a bucket's object versions, which duplicate the command's own
+ * but do not name the version. */
 static void drop_slot_findings(struct check_report *report, const char *bucket)
 {
     char *path = version_walk_path(bucket, VERSION_SLOT_NAME, NULL);
@@ -212,7 +213,7 @@ static void drop_slot_findings(struct check_report *report, const char *bucket)
     free(path);
 }
 
-/* A list names a data file that the listing has not shown. */
+/* Opens an object version whose data file was not found, and reports it if it is really lost. */
 static void check_missing(const struct version_walk *walk, struct slice record)
 {
     struct version_walk at_key = *walk;
@@ -231,8 +232,8 @@ static void check_missing(const struct version_walk *walk, struct slice record)
     free(path);
 }
 
-/* Takes the records of one name, of which those of existing files come first. `annex` is NULL if
- * the walk has not seen all lists. */
+/* Checks that the data file `name` both exists and is in a version list. `annex` is the hidden
+ * directory of the data files, or NULL if some version lists have not been read. */
 static void compare_name(const struct version_walk *walk, struct vfs_node *annex, const char *name)
 {
     struct versions_checker *checker = walk->arg;

@@ -12,7 +12,7 @@ struct du_sizes {
     uint64_t logical, physical;
 };
 
-/* It must not be moved. No result is valid after scratch.error. */
+/* The state of the summation. Must not be moved; results are invalid if scratch.error is set. */
 struct du_sums {
     struct temporary_file file;
     struct scratch scratch;
@@ -22,12 +22,13 @@ struct du_sums {
 
 void du_sums_init(struct du_sums *sums);
 void du_sums_free(struct du_sums *sums);
-/* Makes the subdirectory with this name a line, also if it has no items. */
+/* Adds an output line for the subdirectory `name`, even if it is empty. */
 void du_sums_add_line(struct du_sums *sums, struct slice name);
-/* Adds the item `id` below the subdirectory `name`. If that is no line, it is only in the total. */
+/* Counts the item `id` in the total, and in the output line of the subdirectory `name`, if any. */
 void du_sums_add(struct du_sums *sums, struct slice name, struct slice id, struct du_sizes sizes);
 void du_sums_finish(struct du_sums *sums);
-/* Returns the lines, the physically largest first. The name is valid until the next call. */
+/* Gets the next subdirectory and its sizes, by descending physical size; returns false at the end.
+ * The name is valid until the next call. */
 bool du_sums_next(struct du_sums *sums, struct slice *ret_name, struct du_sizes *ret_sizes);
 
 #endif

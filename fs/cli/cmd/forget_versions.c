@@ -17,7 +17,7 @@ enum {
     BURIAL_POLLS = 10 /* in all; a file's record is deleted shortly after its last name */
 };
 
-/* The command's path, in the present or in one snapshot. */
+/* The bucket, key and object versions of the command's path, now or in one snapshot. */
 struct path_view {
     struct store_io io;
     struct reply reply;
@@ -76,7 +76,8 @@ static int resolve_parents(struct path_view *view, const char *path, char **ret)
     return error;
 }
 
-/* A restore or a mirror may have put a bucket below the top level, so the innermost one counts. */
+/* Splits `path` into view->bucket and view->key. A restore or a mirror may have nested buckets; the
+ * innermost one is used. */
 static int find_bucket(struct path_view *view, const char *path)
 {
     char *resolved, *slash;
@@ -100,7 +101,7 @@ static int find_bucket(struct path_view *view, const char *path)
     return error == -ENOENT || error == -ENOTDIR ? 0 : error;
 }
 
-/* Frees the view. Returns false unless `error`, that of its last call, is 0. */
+/* Frees the view, and prints the cause if its last call failed. Returns true if `error` is 0. */
 static bool view_close(struct cli *cli, struct path_view *view, int error)
 {
     if (error < 0 && view->reply.why != NULL) {
@@ -176,8 +177,8 @@ bool key_versions_read_live(struct cli *cli, struct key_versions *versions)
 
 /* ---- snapshots ---- */
 
-/* Notes the data file `file` of a version that the key's list lacks now. The file still exists if
- * the bucket has been renamed, or if the deletion is unfinished. */
+/* Records the data file of an object version that is no longer in its key's version list. The file
+ * still exists if the bucket has been renamed, or if the deletion is unfinished. */
 static bool note_data_file(struct cli *cli, struct key_versions *versions,
                            const struct toystore_op *identity, struct op_id file, uint64_t time_us)
 {
@@ -204,7 +205,7 @@ static bool note_data_file(struct cli *cli, struct key_versions *versions,
     return file_record_at(&cli->client, &file, time_us, &deleted->data);
 }
 
-/* Returns 0 in place of an error of the last call that concerns only this snapshot. */
+/* Returns 0 if `error` means that this snapshot has expired or lost data, and otherwise `error`. */
 static int excuse(const struct path_view *view, struct key_versions *versions, int error)
 {
     bool is_lost = error == -EIO && !reply_is_outage(&view->reply);
@@ -280,7 +281,7 @@ bool key_versions_collect(struct cli *cli, struct key_versions *versions, const 
     return view_close(cli, &view, error);
 }
 
-/* A bucket with versions can be renamed only within the top level. */
+/* Finds the renamed bucket in the root directory, and sets *ret to the key's path in it. */
 static int find_renamed(struct path_view *view, const struct key_versions *versions, char **ret)
 {
     uint64_t after = 0;

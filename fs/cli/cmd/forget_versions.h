@@ -17,12 +17,12 @@ struct deleted_version {
     struct file_version data;
 };
 
-/* Starts zeroed. */
+/* The object versions of one key, now and in the snapshots. Starts zeroed. */
 struct key_versions {
-    /* One more than can be forgotten, at most. */
+    /* The extra element shows that there are too many to forget. */
     struct deleted_version deleted[SNAPSHOT_FORGOTTEN_MAX + 1];
     size_t deleted_count;
-    /* The files for which their chunks were first stored, each once; likewise limited. */
+    /* The distinct files for which the deleted versions' chunks were first stored. */
     struct op_id origins[SNAPSHOT_FORGOTTEN_MAX + 1];
     size_t origin_count;
     bool has_versions; /* now, or in a snapshot */
@@ -37,10 +37,10 @@ struct key_versions {
     unsigned polls;
 };
 
-/* Reads which versions the command's path has now. Call it first. */
+/* Reads the current object versions of the command's path. Call it before reading any snapshot. */
 bool key_versions_read_live(struct cli *cli, struct key_versions *versions);
-/* Adds the deleted versions that `path` has in a snapshot. Sets *ret_shows_live to whether the file
- * at the path is there an unchanged copy of a version that still exists. */
+/* Adds the object versions that `path` has in the snapshot `time_us` and that are deleted now. Sets
+ * *ret_shows_live if the snapshot's file at `path` equals a version that still exists. */
 bool key_versions_collect(struct cli *cli, struct key_versions *versions, const char *path,
                           uint64_t time_us, bool *ret_shows_live);
 /* Finds the path that the key has in a snapshot, where its bucket may have another name, or a

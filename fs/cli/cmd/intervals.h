@@ -11,7 +11,8 @@
 json_t *config_backup_interval_read(struct cli *cli);
 json_t *config_mirror_interval_read(struct cli *cli);
 
-/* Each returns the exit status. The interval "none" also removes the job's recorded failure. */
+/* Each sets the interval from `word`, and returns the exit status. "none" also removes the recorded
+ * failure of the backup or mirror. */
 int config_backup_interval_change(struct cli *cli, const char *word);
 int config_mirror_interval_change(struct cli *cli, const char *word);
 

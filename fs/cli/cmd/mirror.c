@@ -15,7 +15,7 @@ static const char *overwrite_usage_problem(const struct cli *cli)
     return NULL;
 }
 
-/* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
+/* Parses the rate limit into *ret, in bytes per second or 0. Returns an error message, or NULL. */
 static const char *read_rate(const struct cli *cli, uint64_t *ret)
 {
     *ret = 0;

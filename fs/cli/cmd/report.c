@@ -64,7 +64,7 @@ static void collect(const struct cli *cli, struct facts *facts)
     logs_note_missing(facts);
 }
 
-/* Runs a job of bundle.h, and passes its output on. Returns false if that fails. */
+/* Runs bundle_check() or bundle_write() in a child, and prints its output. False on error. */
 static bool run_on_file(const struct bundle *bundle, job_fn *run, unsigned timeout_ms)
 {
     struct jobs jobs = {0};

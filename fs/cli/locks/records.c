@@ -1,6 +1,6 @@
 /* Reads the lock records with strict quorums, and drops the entries of retired sessions. Those stay
- * in a record until the file is locked again, but are in nobody's way. After the first request that
- * finds no quorum, no other is started. */
+ * in a record until the file is locked again, but block no lock. After the first request that finds
+ * no quorum, no other is started. */
 #include "cli/locks/survey.h"
 
 #include <stdio.h>
@@ -104,7 +104,8 @@ static void read_on_session(void *arg, const struct toystore_result *result)
     end_request(reader, result->status);
 }
 
-/* Reads the session's record. TOYSTORE_ENDED would make the nodes retire a silent session. */
+/* Returns true if the cluster has retired `session`. Only reads its record, because a
+ * TOYSTORE_ENDED request would make the nodes retire a silent session. */
 static bool is_retired(struct reader *reader, struct slice session)
 {
     if (map_get(&reader->sessions, session) == NULL && is_working(reader)) {

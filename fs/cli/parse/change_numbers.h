@@ -13,7 +13,7 @@ struct change_numbers {
     uint64_t seconds; /* of an interval */
 };
 
-/* Any description that does not set a quota, a size or an interval has CHANGE_SETS_NO_NUMBER. */
+/* Parses the quota, size or interval in a logged change; CHANGE_SETS_NO_NUMBER if it has none. */
 struct change_numbers change_numbers_parse(struct slice description);
 
 #endif

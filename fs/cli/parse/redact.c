@@ -28,7 +28,7 @@ enum option_class redact_classify_option(const char *name)
 
 /* ---- logs ---- */
 
-/* The tag of a line is the word before its first ": ". */
+/* Returns true if a log line is from toystore, judging by the word before its first ": ". */
 static bool is_own_line(struct slice line, enum log_format format)
 {
     static const char *const programs[] = {"toystored", "toystored\\[*]", "mount.toystore",
@@ -52,7 +52,7 @@ static bool is_own_line(struct slice line, enum log_format format)
     return is_own;
 }
 
-/* These messages repeat a word that is no option, and so may be anything that was pasted. */
+/* Appends a log line, without any rejected option text that it quotes, which may be a secret. */
 static void append_line(struct slice line, struct buf *out)
 {
     static const char *const causes[] = {"want `option = value`", "no such option",

@@ -17,10 +17,9 @@ enum option_class redact_classify_option(const char *name);
 enum log_format {
     LOG_OF_PROCESS, /* standard error, which other programs may share */
     LOG_OF_SYSTEM,  /* a file of syslog */
-    LOG_OF_JOURNAL  /* likewise, but the lines of systemd are about the node's service */
+    LOG_OF_JOURNAL  /* the journal, with systemd's lines about the node's service */
 };
-/* Appends the lines that a node or mount has written, without their quotations of a malformed
- * configuration. */
+/* Appends the log lines of nodes and mounts in `text`, without quoted configuration errors. */
 void redact_log(struct slice text, enum log_format format, struct buf *out);
 
 /* Appends `text` without the `secrets`, or their beginnings of at least REDACT_MATCH_MIN bytes, and

@@ -80,7 +80,7 @@ static bool add_readme(struct archive *archive, const struct bundle *bundle)
     return is_added;
 }
 
-/* Returns 0 or a negative errno, like the functions below. */
+/* Writes the bug report to `fd` as a tar.gz. Returns 0 or a negative errno. */
 static int write_archive(const struct bundle *bundle, int fd)
 {
     struct archive *archive = archive_write_new();
@@ -143,7 +143,7 @@ static int draft_publish(const struct draft *draft, const char *path)
                                                                                          : -errno;
 }
 
-/* Closes the draft, and returns the job's exit status. */
+/* Closes and unlinks the report's temporary file. Prints `error`, and returns an exit status. */
 static int draft_end(struct draft *draft, int error)
 {
     if (draft->fd >= 0)

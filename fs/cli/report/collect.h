@@ -23,7 +23,7 @@ job_fn collect_process_settings; /* a FACT_PROCESS */
 /* ---- logs.c ---- */
 job_fn collect_journal, collect_syslog;
 job_fn collect_process_log; /* a FACT_PROCESS */
-/* Notes as missing the logs that these collectors should have found. */
+/* Adds a FACT_MISSING for each log of a node or mount that was expected but not found. */
 void logs_note_missing(struct facts *facts);
 
 /* ---- cluster.c ---- */

@@ -38,7 +38,7 @@ void facts_add(struct facts *facts, enum fact_kind kind, const char *name, const
     facts->items[facts->count++] = base_copy(&fact, sizeof fact);
 }
 
-/* Returns NULL if no whole string is left. */
+/* Consumes and returns the next NUL-terminated string in *rest, or NULL if none is complete. */
 static const char *take_string(struct slice *rest)
 {
     const char *text = (const char *)rest->data;

@@ -13,7 +13,7 @@ enum fact_kind {
     FACT_PROCESS,    /* the id of a local node's or mount's process; its program */
     FACT_MOUNT,      /* a local mount point */
     FACT_CONTACT,    /* the address of a local member; see use_contact() in cluster.c */
-    FACT_SEED,       /* likewise, of a seed */
+    FACT_SEED,       /* like FACT_CONTACT, for a seed */
     FACT_SYSLOG      /* a process that logs to the journal or to syslog */
 };
 
@@ -22,7 +22,7 @@ struct fact {
     char *name, *value;
 };
 
-/* A fact keeps its address, so a job may borrow it. */
+/* The items collected for a bug report. They never move in memory, so a job may borrow them. */
 struct facts {
     struct fact **items;
     size_t count;
@@ -30,13 +30,13 @@ struct facts {
 
 /* ---- in a collector ---- */
 void fact_send(enum fact_kind kind, const char *name, const char *value);
-/* Makes a FACT_PART of what the collector has printed to standard output since its last part. */
+/* Sends the collector's standard output since the previous call as one named file of the report. */
 __attribute__((format(printf, 1, 2))) void part_send(const char *name_format, ...);
 
 /* ---- in the command ---- */
-/* Ignores an empty part, and any other fact that is known already. */
+/* Adds an item to the bug report, except an empty FACT_PART or a duplicate of another kind. */
 void facts_add(struct facts *facts, enum fact_kind kind, const char *name, const char *value);
-/* Runs the jobs, adds their facts, notes each job that has failed as missing, and frees them. */
+/* Runs and frees collector jobs. Adds their results to `facts`, and FACT_MISSING for failures. */
 void facts_collect(struct facts *facts, struct jobs *jobs, unsigned timeout_ms);
 void facts_free(struct facts *facts);
 

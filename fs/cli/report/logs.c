@@ -33,7 +33,7 @@ static void print_log(struct slice text, enum log_format format)
     buf_free(&own);
 }
 
-/* Returns 0 or a negative errno. */
+/* Prints the redacted end of a log file. Returns 0 or a negative errno. */
 static int print_file(const char *path, enum log_format format)
 {
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY);

@@ -14,7 +14,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-/* Prints the first line of the file that begins with `prefix`, without that. */
+/* Prints the rest of the first line that begins with `prefix` in the file `directory`/`name`. */
 static void print_line(const char *label, const char *directory, const char *name,
                        const char *prefix)
 {

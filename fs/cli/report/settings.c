@@ -17,7 +17,7 @@
 
 enum { VALUE_SIZE = 320 };
 
-/* Of each option, the first value counts. */
+/* The options needed to contact a node or mount. If one is repeated, its first value counts. */
 struct member_options {
     const char *pid; /* of the process whose paths these are; or NULL */
     char config[PATH_MAX], secret_file[PATH_MAX];
@@ -36,7 +36,7 @@ static void send_secret(const char *text)
     free(password);
 }
 
-/* Also takes a file that a node would refuse, and an old secret that is commented out. */
+/* Submits each line of the secret file `arg` for redaction, even if malformed or commented out. */
 int collect_secrets(const void *arg)
 {
     char error[200], *text = NULL, *line;
@@ -115,7 +115,7 @@ static void take_config(struct member_options *options)
     free(text);
 }
 
-/* `host` may have a port of its own. */
+/* Reports the address of a member and its secret file. Uses `port` unless `host` includes one. */
 static void send_contact(enum fact_kind kind, const char *host, const char *port,
                          const struct member_options *options)
 {
@@ -180,8 +180,8 @@ static char *next_argument(char **at, const char *end)
     return word;
 }
 
-/* A mount splits its source and the list of -o in place, so their commas and equals signs may have
- * become the ends of words. */
+/* Parses and prints the command line of a running process. A mount splits its source and its -o
+ * list in place, so their commas and equals signs may have become NULs. */
 static void take_arguments(struct member_options *options, char *at, const char *end)
 {
     char *operand = NULL;
