@@ -1,13 +1,12 @@
 /* estimate: see estimate.h. */
 #include "verdict/estimate.h"
 
-/* A record, or the request for a body, takes about as long as this many bytes of a body. This
- * weighs the two parts in the percentage; the remaining time does not depend on it. */
+/* Copying a record, or requesting a chunk, takes about as long as this many bytes of chunk data.
+ * This weighs records against chunks in the percentage; the remaining time ignores it. */
 static const double record_weight_bytes = 32768;
-/* A part that is less of the remaining work needs no rate: clients leave such parts all the time.
- */
+/* Work below this share of the remainder needs no measured rate: clients always cause some. */
 static const double negligible_share = 0.01;
-/* Partitions that lack fewer of their records take the time of their comparison. */
+/* If a node lacks at most this share of its records, comparing partitions dominates its time. */
 static const double few_records_share = 0.05;
 
 struct averages {
@@ -15,7 +14,7 @@ struct averages {
     double chunks_per_record, chunk_bytes, chunk_weight;
 };
 
-/* What one node has yet to receive. */
+/* The records and chunks that one node has yet to receive. */
 struct remainder {
     double records, chunks;
     double later_records, later_chunks; /* after the changes that wait */
@@ -32,7 +31,8 @@ static double ratio(double dividend, double divisor)
     return divisor > 0 ? dividend / divisor : 0;
 }
 
-/* After a power cut of all nodes no partition is complete, and the fullest node has to do. */
+/* Returns the mean number of records in a complete partition. If none is complete, as after a power
+ * cut of all nodes, uses the mean of the fullest node. */
 static double average_partition(const struct estimate_node *nodes, size_t count,
                                 enum partition_kind kind)
 {
@@ -56,8 +56,8 @@ static bool has_all_records(const struct estimate_node *node)
     return true;
 }
 
-/* Records are copied in key order, in which chunks lie together. A node that has only some of its
- * records is therefore no sample, unless there is no other. */
+/* Returns the share of records that are chunks. Prefers nodes that have all their records: a
+ * partial copy is biased, because records arrive in key order, in which chunks lie together. */
 static double find_chunks_per_record(const struct estimate_node *nodes, size_t count)
 {
     double records = 0, heads = 0, sample_records = 0, sample_heads = 0;
@@ -121,15 +121,15 @@ static struct remainder find_remainder(const struct estimate_node *node,
     return left;
 }
 
-/* Returns the seconds for `amount`. Sets *is_unknown if it matters, and there is no rate. */
+/* Returns amount / per_s. Sets *is_unknown if per_s is 0 and `amount` exceeds `negligible`. */
 static double time_for(double amount, double per_s, double negligible, bool *is_unknown)
 {
     *is_unknown |= per_s <= 0 && amount > negligible;
     return ratio(amount, per_s);
 }
 
-/* The changes that wait have no rate yet, so they get that of the fastest node. The handover
- * waits for the copy, so its rate means nothing before that is nearly done. */
+/* Returns the remaining seconds of the rebalance, or ESTIMATE_UNKNOWN. Queued layout changes use
+ * the fastest node's rate. Handing off old records counts only once the copy is nearly done. */
 static double find_seconds_left(const struct estimate_node *nodes, size_t count,
                                 const struct averages *averages, double left_weight)
 {
