@@ -48,7 +48,7 @@ static struct buf *result_begin(size_t size_max)
     return out;
 }
 
-/* A byte grows to at most four characters, and the frame of a shell word has fewer than 32. */
+/* Returns a buffer that fits any quoting of `name`: 4 characters per byte, and 32 around them. */
 static struct buf *result_begin_for(struct slice name)
 {
     return result_begin(4 * name.size + 32);
@@ -114,8 +114,8 @@ bool quote_is_safe(struct slice bytes)
 
 /* ---- terminals and logs ---- */
 
-/* If any byte beyond ASCII is unsafe, all of them are escaped: such a name is probably in another
- * encoding, in which the rest is UTF-8 only by chance. */
+/* Appends `name` with C escapes. If any byte beyond ASCII is unsafe, all of them are escaped: the
+ * name is probably in another encoding, in which the rest is UTF-8 only by chance. */
 static void append_escaped(struct buf *out, struct slice name)
 {
     bool is_text = true;

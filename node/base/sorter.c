@@ -98,7 +98,7 @@ static void sort_buffer(struct sorter *sorter)
     sorter->is_unsorted = false;
 }
 
-/* Records that arrive in order extend the last run, and so need no merge. */
+/* Sorts the buffer, and writes it as a new run, or extends the last run if the order allows. */
 static void write_run(struct sorter *sorter)
 {
     sort_buffer(sorter);

@@ -76,8 +76,8 @@ static inline bool chunk_is_sparse(uint64_t size, uint64_t live)
 
 /* ---- rows ---- */
 
-/* Takes the first of a row of extents. Without a chunk it is a piece of `patch_size` bytes. Returns
- * 0 or -EBADMSG. */
+/* Decodes and removes the first of `extents`. One without a chunk must lie within the record's
+ * `patch_size` inline bytes. Returns 0 or -EBADMSG. */
 int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret);
 /* These decode the row with the number `index`, and check nothing. */
 struct file_extent file_extent_row(struct slice rows, size_t index);

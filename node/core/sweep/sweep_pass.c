@@ -210,7 +210,7 @@ static bool is_within_one_file(const struct sweep *sweep, const struct core_even
     return op_id_equal(&file, &sweep->pieces[0].file);
 }
 
-/* A key may be gone by now. sweep_file.c reads each piece again before it deletes it. */
+/* Adds the scanned keys to the batch. They may be stale, so each is reread before its deletion. */
 static void scan_on_keys(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct sweep *sweep = &core->retire->sweep;
@@ -267,8 +267,8 @@ static void save_position(struct core *core)
     sweep_commit(core, &batch, true);
 }
 
-/* Returns true if some session needs another pass. A revisit has seen all that is left only of the
- * sessions with MARK_KEPT. */
+/* Records which sessions are fully swept, and returns true if one needs another pass. A revisit
+ * covers only the sessions with MARK_KEPT. */
 static bool mark_sessions(struct core *core, struct batch *batch)
 {
     struct retire *retire = core->retire;

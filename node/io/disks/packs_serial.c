@@ -112,7 +112,7 @@ void serial_await(struct disk *disk)
     serial->last_awaited = packs->generation;
 }
 
-/* Ends the wait of the syncs up to `generation`. */
+/* Lets the store's syncs up to `generation` stop waiting for the file SERIAL. */
 static void serial_release(struct disk_serial *serial, uint64_t generation)
 {
     if (serial->last_awaited <= generation)
