@@ -95,9 +95,7 @@ struct stamp bucket_stamps_renew(struct bucket_stamps *stamps, const struct vers
 
 void bucket_stamps_doubt_key(struct bucket_stamps *stamps)
 {
-    MAP_EACH(entry, &stamps->of_key)
-    {
-        struct old_stamp *old = entry->value;
+    MAP_VALUES (struct old_stamp, old, &stamps->of_key) {
         old->row.is_candidate = true;
         row_table_store(stamps->old, old->position, &old->row);
     }

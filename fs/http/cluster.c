@@ -130,12 +130,9 @@ static void refresh_end_step(struct cluster_cache *cache)
     cache->evidence = NULL;
     cache->verdict_ms = cache->began_ms;
     cache->was_slow = now_ms() - cache->began_ms > GRACE_MS;
-    LIST_EACH(link, &cache->waiters)
-    {
-        struct waiter *waiter = container_of(link, struct waiter, link);
+    LIST_ITEMS (struct waiter, waiter, &cache->waiters, link)
         if (waiter->since_ms <= cache->began_ms)
             waiter_end(waiter);
-    }
     if (!list_empty(&cache->waiters))
         refresh_start(cache);
     else if (cache->was_slow && cache->background_timer == 0 && cache->scraped_ms != 0 &&

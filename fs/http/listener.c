@@ -156,9 +156,8 @@ static void repeat_lost_events(const struct listener *listener)
 {
     struct pollfd polls[CONNECTIONS_MAX];
     nfds_t count = 0;
-    LIST_EACH(link, &listener->clients)
-    {
-        int fd = connection_socket(container_of(link, struct client, link)->connection);
+    LIST_ITEMS (struct client, client, &listener->clients, link) {
+        int fd = connection_socket(client->connection);
         polls[count++] = (struct pollfd){.fd = fd, .events = POLLIN | POLLRDHUP};
     }
     if (poll(polls, count, 0) <= 0)
@@ -180,9 +179,8 @@ static void listener_on_timer(void *arg)
     uint64_t now_ns = toystore_now_ns();
     listener->timer = 0;
     repeat_lost_events(listener);
-    LIST_EACH(link, &listener->clients)
-    {
-        struct connection *connection = container_of(link, struct client, link)->connection;
+    LIST_ITEMS (struct client, client, &listener->clients, link) {
+        struct connection *connection = client->connection;
         connection_check_timeout(connection);
         if (is_full && connection_socket(connection) >= 0 &&
             connection_idle_ns(connection, now_ns) > IDLE_FULL_MS * UINT64_C(1000000))
@@ -302,9 +300,8 @@ bool listener_drain(struct listener *listener, enum listener_step step)
     if (step == LISTENER_CLOSES && listener->fd >= 0)
         close_socket(listener);
     uint64_t now_ns = toystore_now_ns();
-    LIST_EACH(link, &listener->clients)
-    {
-        struct connection *connection = container_of(link, struct client, link)->connection;
+    LIST_ITEMS (struct client, client, &listener->clients, link) {
+        struct connection *connection = client->connection;
         bool is_idle = connection_idle_ns(connection, now_ns) > IDLE_CLOSING_MS * UINT64_C(1000000);
         if (step == LISTENER_BREAKS || (step != LISTENER_SERVES && is_idle))
             connection_break(connection);
@@ -319,14 +316,10 @@ void listener_stop(struct listener *listener)
     listener->node = NULL;
     if (listener->fd >= 0)
         close(listener->fd);
-    LIST_EACH(link, &listener->clients)
-    {
-        struct client *client = container_of(link, struct client, link);
+    LIST_ITEMS (struct client, client, &listener->clients, link) {
         connection_abandon(client->connection);
         free(client);
     }
-    LIST_EACH(link, &listener->lingering)
-    {
-        lingering_end(container_of(link, struct lingering, link));
-    }
+    LIST_ITEMS (struct lingering, lingering, &listener->lingering, link)
+        lingering_end(lingering);
 }

@@ -65,10 +65,8 @@ void s3_parking_put(struct s3_parking *parking, const char *upload_id, struct vf
 
 void s3_parking_clear(struct s3_parking *parking)
 {
-    LIST_EACH(link, &parking->parked)
-    {
-        parked_release(container_of(link, struct parked, link));
-    }
+    LIST_ITEMS (struct parked, parked, &parking->parked, link)
+        parked_release(parked);
 }
 
 struct vfs *s3_parking_take(struct s3_parking *parking, const char *upload_id,

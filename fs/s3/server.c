@@ -249,12 +249,9 @@ void s3_server_free(struct s3_server *server)
     if (server == NULL)
         return;
     server->node = NULL;
-    LIST_EACH(link, &server->exchanges)
-    {
-        struct s3_exchange *exchange = container_of(link, struct s3_exchange, link);
+    LIST_ITEMS (struct s3_exchange, exchange, &server->exchanges, link)
         if (exchange->gone && exchange->ended)
             s3_exchange_free(exchange);
-    }
     listener_stop(&server->listener);
     for (size_t i = 0; i < S3_SHARED_MAX && server->shared[i].kind; i++)
         server->shared[i].kind->destroy(server->shared[i].state);

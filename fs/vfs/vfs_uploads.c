@@ -44,9 +44,8 @@ void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *
 /* Returns a file's last chunk that is being sent, or NULL. Earlier ones mostly arrive before it. */
 static struct segment *find_unsent(struct fs *fs)
 {
-    LIST_EACH(link, &fs->contents->all)
-    {
-        const struct extents *top = &container_of(link, struct content, link)->view.extents.top;
+    LIST_ITEMS (struct content, content, &fs->contents->all, link) {
+        const struct extents *top = &content->view.extents.top;
         for (size_t i = top->count; i-- > 0;)
             if (top->items[i].segment && top->items[i].segment->state == SEGMENT_SENDING)
                 return top->items[i].segment;
@@ -66,10 +65,8 @@ static void await_on_chunk(void *arg, int error)
 
 static void await_start(struct vfs_call *call)
 {
-    LIST_EACH(link, &call->vfs->fs->contents->all)
-    {
-        content_send_tail(container_of(link, struct content, link));
-    }
+    LIST_ITEMS (struct content, content, &call->vfs->fs->contents->all, link)
+        content_send_tail(content);
     await_on_chunk(call, 0);
 }
 

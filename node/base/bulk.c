@@ -125,11 +125,9 @@ static bool suits(const struct bulk *bulk, size_t capacity)
 /* Returns a spare buffer of about `capacity` bytes, or else a new one. */
 static struct bulk *take_buffer(size_t capacity)
 {
-    LIST_EACH(link, &buffers.spare)
-    {
-        struct bulk *bulk = container_of(link, struct bulk, spare);
+    LIST_ITEMS (struct bulk, bulk, &buffers.spare, spare) {
         if (suits(bulk, capacity)) {
-            list_remove(link);
+            list_remove(&bulk->spare);
             buffers.spare_bytes -= bulk->capacity;
             return bulk;
         }

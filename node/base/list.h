@@ -63,4 +63,17 @@ static inline struct list *list_pop_front(struct list *head)
     for (struct list *cursor = (head)->next, *cursor##_next = cursor->next; cursor != (head);      \
          cursor = cursor##_next, cursor##_next = cursor->next)
 
+/* Returns the object that has `link` at `offset`, or NULL if `link` is the list's head. */
+static inline void *list_item(const struct list *head, struct list *link, size_t offset)
+{
+    return link != head ? (char *)link - offset : NULL;
+}
+
+/* Like LIST_EACH(), but declares `item` as the `type` that contains each link as its `member`. */
+#define LIST_ITEMS(type, item, head, member)                                                       \
+    for (type *item = list_item(head, (head)->next, offsetof(type, member)), *item##_after = NULL; \
+         item &&                                                                                   \
+         (item##_after = list_item(head, item->member.next, offsetof(type, member)), true);        \
+         item = item##_after)
+
 #endif

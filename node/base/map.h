@@ -43,4 +43,17 @@ static inline struct slice map_key(const struct map_entry *entry)
     return slice_of(entry->key, entry->key_size);
 }
 
+struct map_walk {
+    size_t position;
+    struct map_entry *entry;
+    bool has_ended;
+};
+
+/* Like MAP_EACH(), but declares `item` as a pointer to each value, which has the `type`. */
+#define MAP_VALUES(type, item, map)                                                                \
+    for (struct map_walk item##_at = {0}; !item##_at.has_ended; item##_at.has_ended = true)        \
+        for (type * item;                                                                          \
+             (item##_at.entry = map_next(map, item##_at.entry, &item##_at.position)) &&            \
+             (item = item##_at.entry->value, true);)
+
 #endif

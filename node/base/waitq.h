@@ -68,9 +68,7 @@ static inline void waitq_wake_upto(struct waitq *queue, uint64_t reached, int er
 {
     struct waitq woken = {0};
     waitq_move_upto(&woken, queue, reached);
-    LIST_EACH(link, &woken.waiters)
-    {
-        struct waiter *waiter = container_of(link, struct waiter, link);
+    LIST_ITEMS (struct waiter, waiter, &woken.waiters, link) {
         if (waiter->done)
             waiter->done(waiter->arg, error);
         free(waiter);

@@ -168,12 +168,9 @@ static json_t *list_locks(struct lock_survey *survey, bool as_json)
     struct locked_file *files = base_alloc((survey->files.count + 1) * sizeof *files);
     json_t *list = json_array();
     size_t count = 0, without_holder = 0;
-    MAP_EACH(entry, &survey->files)
-    {
-        const struct locked_file *file = entry->value;
+    MAP_VALUES (const struct locked_file, file, &survey->files)
         if (file->row_count > 0 && file->place != PLACE_OUTSIDE)
             files[count++] = *file;
-    }
     qsort(files, count, sizeof *files, compare_files);
     for (const struct locked_file *file = files; file < files + count; file++) {
         qsort(file->rows, file->row_count, sizeof *file->rows, compare_rows);

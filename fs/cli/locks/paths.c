@@ -146,17 +146,12 @@ void survey_find_paths(struct lock_survey *survey, const char *top)
 {
     struct finder finder = {.survey = survey};
     const char *below = top != NULL ? top : "";
-    MAP_EACH(entry, &survey->files)
-    {
-        struct locked_file *file = entry->value;
+    MAP_VALUES (struct locked_file, file, &survey->files)
         if (file->row_count > 0)
             place_file(&finder, file, below);
-    }
     bool has_seen_all = finder.unknown + finder.unlinked > 0 && !store_io_failed(&survey->io) &&
                         search(&finder, below, top != NULL);
-    MAP_EACH(entry, &survey->files)
-    {
-        struct locked_file *file = entry->value;
+    MAP_VALUES (struct locked_file, file, &survey->files) {
         if (file->place == PLACE_UNKNOWN && has_seen_all)
             file->place = PLACE_UNLINKED;
         if (file->place == PLACE_UNLINKED && file->path == NULL && below[0] != '\0')

@@ -49,9 +49,7 @@ struct locked_file *survey_file(struct lock_survey *survey, struct slice id)
 
 void survey_free(struct lock_survey *survey)
 {
-    MAP_EACH(entry, &survey->files)
-    {
-        struct locked_file *file = entry->value;
+    MAP_VALUES (struct locked_file, file, &survey->files) {
         lock_record_free(&file->record);
         free(file->rows);
         free(file->path);

@@ -305,12 +305,9 @@ static void event_read(void *arg)
 
 void events_resume(struct change_feed *feed)
 {
-    LIST_EACH(link, &feed->events)
-    {
-        struct event *event = container_of(link, struct event, link);
+    LIST_ITEMS (struct event, event, &feed->events, link)
         if (event->state == EVENT_WAITING && event->timer == 0)
             event_read_after(event, 0);
-    }
 }
 
 /* Inserts the event into the feed's queue in timestamp order, because notifications from different

@@ -89,9 +89,7 @@ static struct event *find_other_half(struct event *event, bool arrives)
     struct change_feed *feed = event->feed;
     const struct toystore_op *file = arrives ? &event->is.file : &event->was.file;
     size_t seen = 0;
-    LIST_EACH(link, &feed->events)
-    {
-        struct event *other = container_of(link, struct event, link);
+    LIST_ITEMS (struct event, other, &feed->events, link) {
         const struct entry_state *there = arrives ? &other->was : &other->is;
         if (other->state == EVENT_KNOWN && !other->check && !slice_equal(other->key, event->key) &&
             (arrives ? other->left : other->arrived) && op_equal(&there->file, file))
@@ -117,9 +115,8 @@ static bool had_followed_name(const struct event *event)
         map_get(&event->feed->fs->inodes->by_file, slice_of(file, sizeof *file));
     if (inode == NULL || !event->arrived || event->linked)
         return false;
-    LIST_EACH(link, &inode->names)
-    {
-        struct slice key = container_of(link, struct name, link)->key;
+    LIST_ITEMS (struct name, name, &inode->names, link) {
+        struct slice key = name->key;
         if (!slice_equal(key, event->key) && followed_of(event->feed, key))
             return true;
     }

@@ -188,12 +188,9 @@ static void add_unreported(struct change_feed *feed)
                       (struct entry_state){
                           .kind = seen->kind, .file = seen->file, .attributes = seen->attributes});
     }
-    LIST_EACH(link, &feed->events)
-    {
-        const struct event *event = container_of(link, struct event, link);
+    LIST_ITEMS (const struct event, event, &feed->events, link)
         if (!event->check && event->previous == NULL)
             add_check(feed, event->key, reported_state(event));
-    }
 }
 
 /* ---- the state ---- */

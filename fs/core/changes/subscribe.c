@@ -245,9 +245,8 @@ static bool watch_names(struct change_feed *feed, struct inode *inode, uint32_t 
     const struct watched_file *watched = watched_add(feed, inode, events);
     if (watched->key.data)
         any_new = follow_directory(feed, key_parent_of(watched->key), 0, since_ns);
-    LIST_EACH(link, &inode->names)
-    {
-        above = key_parent_of(container_of(link, struct name, link)->key);
+    LIST_ITEMS (struct name, name, &inode->names, link) {
+        above = key_parent_of(name->key);
         any_new = follow_directory(feed, above, 0, since_ns) || any_new;
     }
     struct inode *parent = directory_at(feed->fs, above);
@@ -268,9 +267,7 @@ static void follow_renamed(struct change_feed *feed)
 {
     struct buf renamed = {0}; /* watch_names() may add to the map */
     bool any_new = false;
-    MAP_EACH(entry, &feed->files)
-    {
-        const struct watched_file *watched = entry->value;
+    MAP_VALUES (const struct watched_file, watched, &feed->files) {
         const struct inode *inode = watched->inode;
         if (inode->named_ns != watched->named_ns)
             buf_append(&renamed, &(struct feed_watch){inode->id, watched->events},

@@ -77,16 +77,14 @@ void watched_sweep(struct change_feed *feed)
 
 void watched_check(struct change_feed *feed)
 {
-    LIST_EACH(link, &feed->unchecked)
-    {
-        struct watched_file *watched = container_of(link, struct watched_file, link);
+    LIST_ITEMS (struct watched_file, watched, &feed->unchecked, link) {
         const struct followed *followed = followed_of(feed, watched->key);
         if (feed->event_count >= EVENTS_WAIT_MAX / 2)
             return;
         /* A change that has been reported for the name comes first. */
         if (followed == NULL || followed->since_ns != 0 || map_get(&feed->by_key, watched->key))
             continue;
-        list_remove(link);
+        list_remove(&watched->link);
         const struct inode *inode = watched->inode;
         if (inode->lookups == 0 || inode_has_local_state(inode) || inode_is_pinned(inode))
             continue; /* the store does not show yet what this mount has done */

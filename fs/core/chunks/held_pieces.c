@@ -59,11 +59,8 @@ uint8_t *held_pieces_find(const struct held_pieces *held, const struct extent *p
 
 void held_pieces_free(struct held_pieces *held)
 {
-    MAP_EACH(entry, &held->by_place)
-    {
-        struct blob *bytes = entry->value;
+    MAP_VALUES (struct blob, bytes, &held->by_place)
         blob_unref(&bytes);
-    }
     map_free(&held->by_place);
     *held = (struct held_pieces){0};
 }

@@ -114,12 +114,9 @@ void remains_add_piece(struct remains *remains, struct leftover_piece name)
 
 void remains_note_garbage(const struct remains *remains)
 {
-    LIST_EACH(link, &remains->garbage)
-    {
-        const struct piece *piece = container_of(link, struct piece, link);
+    LIST_ITEMS (const struct piece, piece, &remains->garbage, link)
         leftovers_note_piece(remains->fs, &remains->file,
                              (struct leftover_piece){piece->op, piece->page});
-    }
 }
 
 void remains_forget_garbage(struct remains *remains)
@@ -172,9 +169,7 @@ void remains_state(struct state_io *io, struct remains *remains)
     count = state_count(io, count);
     for (; state_is_read(io) && count > 0; count--)
         remains_add_piece(remains, (struct leftover_piece){0});
-    LIST_EACH(link, &remains->garbage)
-    {
-        struct piece *piece = container_of(link, struct piece, link);
+    LIST_ITEMS (struct piece, piece, &remains->garbage, link) {
         state_op(io, &piece->op);
         STATE_FIELD(io, piece->page);
     }

@@ -33,9 +33,7 @@ static void failed(struct remains *remains)
     if (remains->tries >= RECLAIM_TRIES)
         return;
     if (reclaim_is_hurried(fs)) {
-        LIST_EACH(link, &fs->chunks->garbage)
-        {
-            struct remains *other = container_of(link, struct remains, link);
+        LIST_ITEMS (struct remains, other, &fs->chunks->garbage, link) {
             other->tries = RECLAIM_TRIES;
             remains_schedule(other);
         }
@@ -208,11 +206,8 @@ static void check_on_searched(void *arg, int result)
 static void check_version(struct remains *remains, const struct toystore_version *version)
 {
     struct piece_list garbage = {0};
-    LIST_EACH(link, &remains->garbage)
-    {
-        const struct piece *piece = container_of(link, struct piece, link);
+    LIST_ITEMS (const struct piece, piece, &remains->garbage, link)
         piece_list_add(&garbage, piece->op, piece->page);
-    }
     count_requests(remains, 1);
     record_uses_pieces(remains->fs, &remains->file, slice_from(version->value), &garbage,
                        check_on_searched, remains);

@@ -48,12 +48,10 @@ void reclaim_throttle_wait(struct reclaim_throttle *throttle, void (*resume)(voi
 
 void reclaim_throttle_release(struct reclaim_throttle *throttle, bool all)
 {
-    LIST_EACH(link, &throttle->calls)
-    {
-        struct delayed_call *call = container_of(link, struct delayed_call, link);
+    LIST_ITEMS (struct delayed_call, call, &throttle->calls, link) {
         if (!all && call->removed > throttle->removed)
             return;
-        list_remove(link);
+        list_remove(&call->link);
         fs_pause(throttle->fs, 0, call->resume, call->arg);
         free(call);
     }

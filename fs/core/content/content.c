@@ -130,13 +130,10 @@ unsigned content_doomed_ms(const struct content *content)
 
 bool content_made_in(const struct fs *fs, struct slice prefix)
 {
-    LIST_EACH(link, &fs->contents->all)
-    {
-        const struct content *content = container_of(link, struct content, link);
+    LIST_ITEMS (const struct content, content, &fs->contents->all, link)
         if (!content->base.born && content_dirty(content) &&
             slice_equal(key_parent_of(content->key), prefix))
             return true;
-    }
     return false;
 }
 
@@ -556,11 +553,8 @@ void content_note_promotion(struct content *content, int error)
 
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns)
 {
-    LIST_EACH(link, &fs->contents->all)
-    {
-        const struct content *content = container_of(link, struct content, link);
+    LIST_ITEMS (const struct content, content, &fs->contents->all, link)
         if (op_equal(&content->file, file) && content->base.at_ns < before_ns)
             return true;
-    }
     return false;
 }

@@ -43,11 +43,8 @@ bool content_limit_log(struct content *content, waitq_fn *go, void *arg)
     size_t own = content->log.count - content->frozen, all = 0;
     if (own == 0 || own % (max / LOG_CHECK_FRACTION + 1) != 0 || content->held)
         return false;
-    LIST_EACH(link, &content->fs->contents->all)
-    {
-        const struct content *other = container_of(link, struct content, link);
+    LIST_ITEMS (const struct content, other, &content->fs->contents->all, link)
         all += other->log.count - other->frozen;
-    }
     bool waits = all >= max && content->publication != NULL;
     if (waits)
         content_wait_published(content, go, arg);
@@ -88,9 +85,7 @@ void content_publish_with(struct content *content, struct publish_options option
 struct publish_options publish_options_of(const struct content *content)
 {
     struct publish_options all = {0};
-    LIST_EACH(link, &content->requests)
-    {
-        const struct publish_request *request = container_of(link, struct publish_request, link);
+    LIST_ITEMS (const struct publish_request, request, &content->requests, link) {
         all.exclusive = all.exclusive || request->options.exclusive;
         all.majority = all.majority || request->options.majority;
         all.durable = all.durable || request->options.durable;

@@ -6,12 +6,9 @@
 
 struct committed_name *rename_committed_at(struct fs *fs, struct slice key)
 {
-    LIST_EACH(link, &fs->decided)
-    {
-        struct committed_name *decided = container_of(link, struct committed_name, link);
+    LIST_ITEMS (struct committed_name, decided, &fs->decided, link)
         if (slice_equal(decided->key, key))
             return decided;
-    }
     return NULL;
 }
 

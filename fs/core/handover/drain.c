@@ -138,12 +138,9 @@ void fs_handover_publish(struct fs *fs, fs_handover_done_fn *done, void *arg)
 
 const char *fs_handover_describe_publishing(const struct fs *fs)
 {
-    LIST_EACH(link, &fs->contents->all)
-    {
-        const struct content *content = container_of(link, struct content, link);
+    LIST_ITEMS (const struct content, content, &fs->contents->all, link)
         if (content->publication != NULL)
             return "the publication of open files";
-    }
     return "a quorum of the storage nodes";
 }
 
@@ -162,11 +159,9 @@ const char *fs_handover_unfinished(const struct fs *fs)
         return "requests to the storage nodes";
     if (dir_times_are_pending(fs))
         return "the update of directory times";
-    LIST_EACH(link, &fs->contents->all)
-    {
-        if (!content_is_at_rest(container_of(link, struct content, link)))
+    LIST_ITEMS (struct content, content, &fs->contents->all, link)
+        if (!content_is_at_rest(content))
             return "the publication of open files";
-    }
     return NULL;
 }
 
@@ -176,14 +171,11 @@ const char *fs_handover_obstacle(struct fs *fs)
 {
     if (fs_allows(fs, PROTOCOL_IN_USE))
         return NULL;
-    LIST_EACH(link, &fs->contents->all)
-    {
-        const struct content *content = container_of(link, struct content, link);
+    LIST_ITEMS (const struct content, content, &fs->contents->all, link)
         if ((content_nameless(content) || content->doomed_ns != 0) &&
             !extent_map_in_memory(&content->view.extents))
             return "a large file is open but unlinked, and the cluster can keep its data only with "
                    "protocol version 6; upgrade all members first, or close the file";
-    }
     return NULL;
 }
 
@@ -203,9 +195,7 @@ void fs_handover_release_leftovers(struct fs *fs)
     struct leftovers *leftovers = fs->face.leftovers;
     if (leftovers == NULL)
         return;
-    LIST_EACH(link, &leftovers->queue)
-    {
-        struct leftover *leftover = container_of(link, struct leftover, link);
+    LIST_ITEMS (struct leftover, leftover, &leftovers->queue, link) {
         struct toystore_op file = links_file(&leftover->file);
         if (!fs_has_file_open(fs, &file))
             continue;

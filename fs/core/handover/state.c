@@ -150,9 +150,8 @@ static void write_inodes(struct state_io *io, struct fs *fs)
 {
     struct inode *inode;
     state_count(io, fs->inodes->all.count - (fs->locks->turn != NULL));
-    LIST_EACH(link, &fs->inodes->known)
-    {
-        inode = container_of(link, struct inode, known);
+    LIST_ITEMS (struct inode, item, &fs->inodes->known, known) {
+        inode = item;
         state_number(io, inode->slot);
         state_number(io, inode->id);
         inode_state(io, inode);

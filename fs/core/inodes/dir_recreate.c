@@ -43,9 +43,7 @@ static void revival_free(struct revival *revival)
 
 void parents_free(struct fs *fs)
 {
-    MAP_EACH(entry, &fs->inodes->parents)
-    {
-        struct revival *revival = entry->value;
+    MAP_VALUES (struct revival, revival, &fs->inodes->parents) {
         waitq_discard(&revival->waiters);
         waitq_discard(&revival->next_waiters);
         revival_free(revival);

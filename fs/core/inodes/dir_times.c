@@ -236,22 +236,16 @@ void dir_times_sync(struct fs *fs, struct slice directory, void (*done)(void *ar
 
 void dir_times_flush(struct fs *fs)
 {
-    MAP_EACH(entry, &fs->inodes->touched)
-    {
-        struct times_update *update = entry->value;
+    MAP_VALUES (struct times_update, update, &fs->inodes->touched)
         if (update->timer)
             update_start_now(update);
-    }
 }
 
 bool dir_times_are_pending(const struct fs *fs)
 {
-    MAP_EACH(entry, &fs->inodes->touched)
-    {
-        const struct times_update *update = entry->value;
+    MAP_VALUES (const struct times_update, update, &fs->inodes->touched)
         if (update->timer || update->in_flight)
             return true;
-    }
     return false;
 }
 
@@ -265,9 +259,7 @@ void dir_times_state(struct state_io *io, struct fs *fs)
 
 void dir_times_free(struct fs *fs)
 {
-    MAP_EACH(entry, &fs->inodes->touched)
-    {
-        struct times_update *update = entry->value;
+    MAP_VALUES (struct times_update, update, &fs->inodes->touched) {
         fs_cancel_timer(fs, &update->timer);
         update_free(update);
     }

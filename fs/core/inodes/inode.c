@@ -75,12 +75,9 @@ static void name_free(struct inode *inode, struct name *name)
 
 static struct name *name_of(const struct inode *inode, struct slice key)
 {
-    LIST_EACH(link, &inode->names)
-    {
-        struct name *name = container_of(link, struct name, link);
+    LIST_ITEMS (struct name, name, &inode->names, link)
         if (slice_equal(name->key, key))
             return name;
-    }
     return NULL;
 }
 

@@ -34,9 +34,7 @@ static void second_free(struct second_look *look_again)
 
 void second_looks_free(struct fs *fs)
 {
-    LIST_EACH(link, &fs->inodes->second_looks)
-    {
-        struct second_look *look_again = container_of(link, struct second_look, link);
+    LIST_ITEMS (struct second_look, look_again, &fs->inodes->second_looks, link) {
         fs->face.cancel(fs->face.arg, look_again->timer);
         second_free(look_again);
     }

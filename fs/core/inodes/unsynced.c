@@ -35,9 +35,7 @@ static void append(struct fs *fs, struct slice key, uint64_t at_ns)
 void unsynced_note(struct fs *fs, struct slice key)
 {
     uint64_t now_ns = fs_now_ns(fs);
-    LIST_EACH(link, &fs->inodes->unsynced)
-    {
-        struct unsynced *oldest = container_of(link, struct unsynced, link);
+    LIST_ITEMS (struct unsynced, oldest, &fs->inodes->unsynced, link) {
         if (fs->inodes->unsynced_count < UNSYNCED_MAX &&
             now_ns - oldest->at_ns <= (uint64_t)UNSYNCED_MS * 1000000)
             break;
@@ -49,9 +47,7 @@ void unsynced_note(struct fs *fs, struct slice key)
 void unsynced_state(struct state_io *io, struct fs *fs)
 {
     size_t count = state_count(io, fs->inodes->unsynced_count);
-    LIST_EACH(link, &fs->inodes->unsynced)
-    {
-        const struct unsynced *unsynced = container_of(link, struct unsynced, link);
+    LIST_ITEMS (const struct unsynced, unsynced, &fs->inodes->unsynced, link) {
         state_bytes(io, unsynced->key);
         state_number(io, unsynced->at_ns);
     }
@@ -69,29 +65,21 @@ void unsynced_free(struct fs *fs)
 
 void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm)
 {
-    LIST_EACH(link, &fs->inodes->unsynced)
-    {
-        const struct unsynced *unsynced = container_of(link, struct unsynced, link);
+    LIST_ITEMS (const struct unsynced, unsynced, &fs->inodes->unsynced, link)
         if (slice_equal(key_parent_of(unsynced->key), directory))
             firm_name(firm, unsynced->key, unsynced->put);
-    }
 }
 
 void unsynced_lost(struct fs *fs, struct slice key)
 {
-    LIST_EACH(link, &fs->inodes->unsynced)
-    {
-        struct unsynced *unsynced = container_of(link, struct unsynced, link);
+    LIST_ITEMS (struct unsynced, unsynced, &fs->inodes->unsynced, link)
         if (slice_equal(unsynced->key, key))
             unsynced->put = (struct toystore_op){0};
-    }
 }
 
 void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns)
 {
-    LIST_EACH(link, &fs->inodes->unsynced)
-    {
-        struct unsynced *unsynced = container_of(link, struct unsynced, link);
+    LIST_ITEMS (struct unsynced, unsynced, &fs->inodes->unsynced, link) {
         if (unsynced->at_ns >= asked_ns)
             break;
         if (slice_equal(key_parent_of(unsynced->key), directory))

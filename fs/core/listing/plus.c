@@ -59,12 +59,9 @@ static struct dir_entry *find_name(struct dir *dir, const char *name)
 
 static struct dir *read_by(const struct inode *directory, uint32_t pid)
 {
-    LIST_EACH(link, &directory->fs->dirs)
-    {
-        struct dir *dir = container_of(link, struct dir, link);
+    LIST_ITEMS (struct dir, dir, &directory->fs->dirs, link)
         if (dir->inode == directory && dir->pid == pid && pid != 0)
             return dir;
-    }
     return NULL;
 }
 

@@ -10,12 +10,8 @@ enum { WAIT_CYCLE_MAX = 64 }; /* processes in one wait cycle */
 /* Returns the owner of the lock that `owner` is waiting for, or 0 if it is not waiting. */
 static uint64_t waits_for(const struct fs *fs, uint64_t owner)
 {
-    LIST_EACH(file, &fs->locks->files)
-    {
-        const struct file_locks *locked = container_of(file, struct file_locks, link);
-        LIST_EACH(link, &locked->queue)
-        {
-            const struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (const struct file_locks, locked, &fs->locks->files, link) {
+        LIST_ITEMS (const struct lock_request, request, &locked->queue, link) {
             if (request->waits_for != 0 && request->lock.owner == owner)
                 return request->waits_for;
         }
@@ -172,9 +168,7 @@ static void close_handle(struct lock_table *table, const struct lock *closed)
 static void apply_releases(struct file_locks *locked)
 {
     lock_table_copy(&locked->next, &locked->held);
-    LIST_EACH(link, &locked->queue)
-    {
-        struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (struct lock_request, request, &locked->queue, link) {
         bool unlocks = request->type == LOCK_OP_UNLOCK, closes = request->type == LOCK_OP_CLOSE;
         if (unlocks)
             lock_table_drop(&locked->next, &request->lock);
@@ -189,9 +183,7 @@ static bool decide_waiting(struct file_locks *locked)
 {
     bool shared = false;
     locked->next_wants = false;
-    LIST_EACH(link, &locked->queue)
-    {
-        struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (struct lock_request, request, &locked->queue, link) {
         if (request->verdict != STILL_WAITS)
             continue;
         request->verdict = request->interrupted ? -EINTR : decide_lock(locked, request);
@@ -229,9 +221,7 @@ static bool is_downgrade(const struct lock_table *table, const struct lock_reque
 void lock_release(struct file_locks *locked, int error)
 {
     apply_releases(locked);
-    LIST_EACH(link, &locked->queue)
-    {
-        struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (struct lock_request, request, &locked->queue, link) {
         if (request->verdict != STILL_WAITS)
             continue;
         request->only_releases = is_downgrade(&locked->next, request);

@@ -149,12 +149,9 @@ void locks_reply_to_decided(struct file_locks *locked)
 
 void locks_on_session_state(struct fs *fs)
 {
-    LIST_EACH(link, &fs->locks->files)
-    {
-        struct file_locks *locked = container_of(link, struct file_locks, link);
+    LIST_ITEMS (struct file_locks, locked, &fs->locks->files, link)
         if (!list_empty(&locked->queue))
             lock_pass_schedule(locked, 0); /* deferred, because a pass may free `locked` */
-    }
 }
 
 void locks_check(struct inode *inode)

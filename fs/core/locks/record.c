@@ -43,13 +43,10 @@ static struct file_key record_key_of(const struct file_locks *locked)
 static unsigned choose_deadline_ms(struct file_locks *locked)
 {
     locked->has_brief_deadline = true;
-    LIST_EACH(link, &locked->queue)
-    {
-        const struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (const struct lock_request, request, &locked->queue, link)
         if (!request->interrupted &&
             (request->type == LOCK_OP_LOCK || request->type == LOCK_OP_TEST))
             locked->has_brief_deadline = false;
-    }
     return locked->has_brief_deadline ? LOCK_RELEASE_MS : 0;
 }
 

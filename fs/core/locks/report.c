@@ -68,12 +68,9 @@ static void put_file(struct arena *arena, struct locked_file_info *ret,
                           quote_hex(slice_of(sessions[i].session, SESSION_SIZE)));
     for (size_t i = 0; i < locked->held.count; i++)
         put_lock(arena, ret, &locked->held.items[i], false);
-    LIST_EACH(link, &locked->queue)
-    {
-        const struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (const struct lock_request, request, &locked->queue, link)
         if (request->type == LOCK_OP_LOCK && !request->interrupted)
             put_lock(arena, ret, &request->lock, true);
-    }
 }
 
 static int compare_files(const void *left, const void *right)
@@ -91,9 +88,8 @@ void locks_report(struct fs *fs, struct slice from, struct buf *out)
          link = link->next)
         capacity++;
     struct listed_file *files = base_alloc(capacity * sizeof *files);
-    LIST_EACH(link, &fs->locks->files)
-    {
-        files[count].locked = container_of(link, struct file_locks, link);
+    LIST_ITEMS (struct file_locks, locks, &fs->locks->files, link) {
+        files[count].locked = locks;
         format_id(files[count].id, &files[count].locked->file);
         count += slice_compare(slice_str(files[count].id), from) >= 0;
     }

@@ -33,12 +33,9 @@ static void evict_idle_peers(struct fs *fs)
     size_t count = 0;
     if (fs->locks->peers.count < PEERS_MAX)
         return;
-    MAP_EACH(entry, &fs->locks->peers)
-    {
-        struct peer *peer = entry->value;
+    MAP_VALUES (struct peer, peer, &fs->locks->peers)
         if (!peer->querying && count < PEERS_MAX)
             old[count++] = peer;
-    }
     while (count > 0) {
         struct peer *peer = old[--count];
         map_remove(&fs->locks->peers, slice_of(peer->id, sizeof peer->id));

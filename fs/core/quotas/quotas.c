@@ -177,9 +177,7 @@ void quotas_count_unsure(struct fs *fs, struct slice directory, const struct sli
 
 void quotas_count_link(const struct inode *inode, struct slice key, int count, unsigned others)
 {
-    LIST_EACH(link, &inode->names)
-    {
-        const struct name *name = container_of(link, struct name, link);
+    LIST_ITEMS (const struct name, name, &inode->names, link) {
         struct slice other = key_parent_of(name->key);
         if (slice_equal(name->key, key))
             continue;

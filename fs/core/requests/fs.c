@@ -133,11 +133,9 @@ bool fs_has_file_open(struct fs *fs, const struct toystore_op *file)
 bool fs_process_has_file_open(struct fs *fs, const struct toystore_op *file)
 {
     if (fs->face.leftovers != NULL)
-        LIST_EACH(link, &fs->face.leftovers->file_systems)
-        {
-            if (fs_has_file_open(container_of(link, struct fs, sibling), file))
+        LIST_ITEMS (struct fs, item, &fs->face.leftovers->file_systems, sibling)
+            if (fs_has_file_open(item, file))
                 return true;
-        }
     return fs_has_file_open(fs, file);
 }
 

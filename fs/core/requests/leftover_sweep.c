@@ -87,12 +87,9 @@ static struct toystore_request question_about(struct toystore_op session)
 static struct fs *find_user(const struct leftover_sweep *sweep, const struct toystore_op *file)
 {
     struct toystore_op owner = links_file(file);
-    LIST_EACH(link, &sweep->leftovers.file_systems)
-    {
-        struct fs *fs = container_of(link, struct fs, sibling);
+    LIST_ITEMS (struct fs, fs, &sweep->leftovers.file_systems, sibling)
         if (fs_has_file_open(fs, &owner))
             return fs;
-    }
     return NULL;
 }
 
@@ -297,10 +294,8 @@ void leftover_sweep_destroy(struct leftover_sweep *sweep)
 
 void leftover_sweep_run_all(struct leftover_sweep *sweep)
 {
-    LIST_EACH(link, &sweep->leftovers.queue)
-    {
-        container_of(link, struct leftover, link)->due_ns = 0;
-    }
+    LIST_ITEMS (struct leftover, leftover, &sweep->leftovers.queue, link)
+        leftover->due_ns = 0;
     fs_cancel_timer(sweep->fs, &sweep->timer);
     step(sweep);
 }
@@ -330,9 +325,8 @@ enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep)
     assert(sweep->leftovers.is_hurried);
     if (!has_majority(sweep))
         return SWEEP_WAITS_IN_VAIN;
-    LIST_EACH(link, &sweep->leftovers.file_systems)
-    {
-        enum sweep_progress progress = progress_of(container_of(link, struct fs, sibling));
+    LIST_ITEMS (struct fs, fs, &sweep->leftovers.file_systems, sibling) {
+        enum sweep_progress progress = progress_of(fs);
         works = works || progress == SWEEP_WORKS;
         is_silent = is_silent || progress == SWEEP_WAITS_IN_VAIN;
     }
@@ -347,9 +341,8 @@ enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep)
 bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep)
 {
     const struct leftovers *leftovers = &sweep->leftovers;
-    LIST_EACH(link, &leftovers->file_systems)
-    {
-        const struct chunks *chunks = container_of(link, struct fs, sibling)->chunks;
+    LIST_ITEMS (struct fs, fs, &leftovers->file_systems, sibling) {
+        const struct chunks *chunks = fs->chunks;
         bool has_garbage = !list_empty(&chunks->garbage) || !list_empty(&chunks->unnamed);
         if (chunks->burials > 0 || (has_garbage && !chunks->is_reclaim_held))
             return true;
@@ -359,8 +352,6 @@ bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep)
 
 void leftover_sweep_collect(struct leftovers *leftovers)
 {
-    LIST_EACH(link, &leftovers->file_systems)
-    {
-        reclaim_note_all(container_of(link, struct fs, sibling));
-    }
+    LIST_ITEMS (struct fs, fs, &leftovers->file_systems, sibling)
+        reclaim_note_all(fs);
 }

@@ -131,12 +131,8 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
 
 bool fs_lock_cancel(struct fs *fs, const void *arg)
 {
-    LIST_EACH(file, &fs->locks->files)
-    {
-        struct file_locks *locked = container_of(file, struct file_locks, link);
-        LIST_EACH(link, &locked->queue)
-        {
-            struct lock_request *request = container_of(link, struct lock_request, link);
+    LIST_ITEMS (struct file_locks, locked, &fs->locks->files, link) {
+        LIST_ITEMS (struct lock_request, request, &locked->queue, link) {
             const struct lock_op *op = request->arg;
             if (request->type != LOCK_OP_LOCK || request->done == NULL || op->arg != arg)
                 continue;

@@ -302,12 +302,9 @@ static const struct name *name_found_before(const struct lookup *lookup, const s
         lookup->started_ns > inode->found_by.at_ns + FRESH_MS * 1000000ull ||
         !came_by_replacing(seen))
         return NULL;
-    LIST_EACH(link, &inode->names)
-    {
-        const struct name *name = container_of(link, struct name, link);
+    LIST_ITEMS (const struct name, name, &inode->names, link)
         if (hash64(name->key) == inode->found_by.key)
             return name;
-    }
     return NULL;
 }
 

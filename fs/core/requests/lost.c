@@ -51,9 +51,7 @@ void fs_report_unpublished(struct fs *fs)
         if (handle->content != NULL && !content_dirty(handle->content))
             handle_leave_changes(handle);
     }
-    LIST_EACH(link, &fs->contents->all)
-    {
-        struct content *content = container_of(link, struct content, link);
+    LIST_ITEMS (struct content, content, &fs->contents->all, link) {
         int error = content->outbox->failed;
         if (content_dirty(content))
             content_report_loss(content, error < 0 ? error : -ETIMEDOUT);

@@ -258,13 +258,10 @@ static void room_made(void *arg, int error)
  * published, or have failed to upload. */
 static void press(struct fs *fs)
 {
-    LIST_EACH(link, &fs->contents->all)
-    {
-        struct content *content = container_of(link, struct content, link);
+    LIST_ITEMS (struct content, content, &fs->contents->all, link)
         if (content->outbox->unsent > INLINE_SIZE_MAX && !content->replacing &&
             !content->publication && !content->outbox->failed)
             content_publish_later(content, 0);
-    }
 }
 
 /* Returns true if the file still buffers data that could not be stored. A new write must then wait

@@ -111,10 +111,8 @@ void leftovers_destroy(struct leftovers *leftovers)
         container_of(link, struct fs, sibling)->face.leftovers = NULL;
         list_remove(link);
     }
-    LIST_EACH(link, &leftovers->queue)
-    {
-        leftovers_remove(leftovers, container_of(link, struct leftover, link));
-    }
+    LIST_ITEMS (struct leftover, leftover, &leftovers->queue, link)
+        leftovers_remove(leftovers, leftover);
     map_free(&leftovers->by_id);
 }
 
@@ -203,9 +201,7 @@ void leftovers_encode(const struct leftovers *leftovers, struct buf *out)
     struct state_io io = {.out = out};
     state_number(&io, LEFTOVERS_FORMAT);
     state_count(&io, leftovers->by_id.count);
-    LIST_EACH(link, &leftovers->queue)
-    {
-        struct leftover *leftover = container_of(link, struct leftover, link);
+    LIST_ITEMS (struct leftover, leftover, &leftovers->queue, link) {
         struct state_group group = state_begin(&io);
         head_state(&io, leftover);
         for (size_t i = 0; i < leftover->piece_count; i++)

@@ -29,12 +29,9 @@ static void prefetch_on_reply(void *arg, const struct toystore_result *result)
 void prefetch_submit(struct fs *fs, enum toystore_request_type type, struct slice key)
 {
     bool is_listing = type == TOYSTORE_LIST;
-    LIST_EACH(link, &fs->store.ahead)
-    {
-        const struct prefetch *other = container_of(link, struct prefetch, link);
+    LIST_ITEMS (const struct prefetch, other, &fs->store.ahead, link)
         if (other->is_listing == is_listing && slice_equal(blob_slice(other->key), key))
             return;
-    }
     struct prefetch *prefetch = base_alloc(sizeof *prefetch);
     *prefetch = (struct prefetch){.fs = fs, .key = blob_copy(key), .is_listing = is_listing};
     prefetch->begun_ns = fs_now_ns(fs);
@@ -99,9 +96,7 @@ static void prefetch_limit_wait(struct prefetch *prefetch)
 bool prefetch_wait(struct fs *fs, const struct toystore_request *request,
                    void (*resume)(void *arg, int error), void *arg)
 {
-    LIST_EACH(link, &fs->store.ahead)
-    {
-        struct prefetch *prefetch = container_of(link, struct prefetch, link);
+    LIST_ITEMS (struct prefetch, prefetch, &fs->store.ahead, link) {
         if (!prefetch_covers(prefetch, request))
             continue;
         waitq_add(&prefetch->waiters, resume, arg);

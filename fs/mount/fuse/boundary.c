@@ -174,9 +174,7 @@ void boundary_sweep(struct boundary *boundary)
 {
     const struct ops *ops = boundary->ops;
     uint64_t now_ns = ops->face.now_ns(ops->face.arg);
-    LIST_EACH(link, &boundary->waiting)
-    {
-        struct waiting_request *request = container_of(link, struct waiting_request, link);
+    LIST_ITEMS (struct waiting_request, request, &boundary->waiting, link) {
         if (now_ns - request->begun_ns >= ops->timeout_ms * 1000000ULL)
             waiting_decide(request, -EIO);
         else if (caller_state(request->access.thread) == CALLER_KILLED)

@@ -157,9 +157,7 @@ static void cache_on_timer(void *arg)
     struct dentry_cache *cache = arg;
     uint64_t now_ns = cache_now_ns(cache);
     cache->timer = 0;
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link) {
         if (grant_has_timed_out(grant, now_ns))
             grant_free(cache, grant);
         else
@@ -208,12 +206,9 @@ void dentry_cache_note_request(struct dentry_cache *cache, uint32_t thread)
 {
     if (cache->sent_count == 0)
         return;
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link)
         if (grant->state == GRANT_SENT && grant->caller.thread == thread)
             grant_move(cache, grant, GRANT_CACHED);
-    }
 }
 
 /* ---- revoking ---- */
@@ -227,9 +222,7 @@ void dentry_cache_note_rename(struct dentry_cache *cache, const struct dentry_na
                               const struct dentry_name *to, bool exchange, uint32_t thread)
 {
     uint64_t now_ns = cache_now_ns(cache);
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link) {
         bool forward = dentry_name_equal(&grant->entry, from);
         if (grant_has_timed_out(grant, now_ns) ||
             !(forward || (exchange && dentry_name_equal(&grant->entry, to))))
@@ -247,23 +240,17 @@ void dentry_cache_note_rename(struct dentry_cache *cache, const struct dentry_na
 
 void dentry_cache_revoke(struct dentry_cache *cache, uint64_t hash)
 {
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link)
         if (grant->lease.until_us != 0 &&
             (grant->lease.key_hash == hash || grant->lease.leased_hash == hash))
             grant_revoke(cache, grant);
-    }
 }
 
 void dentry_cache_revoke_all(struct dentry_cache *cache)
 {
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link)
         if (grant->lease.until_us != 0)
             grant_revoke(cache, grant);
-    }
 }
 
 bool dentry_cache_is_empty(const struct dentry_cache *cache)
@@ -274,12 +261,9 @@ bool dentry_cache_is_empty(const struct dentry_cache *cache)
 bool dentry_cache_blocks(const struct dentry_cache *cache, uint64_t node)
 {
     uint64_t now_ns = cache->count > 0 ? cache_now_ns(cache) : 0;
-    LIST_EACH(link, &cache->grants)
-    {
-        const struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (const struct grant, grant, &cache->grants, link)
         if (grant->entry.parent == node && grant_is_outdated(grant, now_ns))
             return true;
-    }
     return false;
 }
 
@@ -298,12 +282,9 @@ static void expiry_on_done(void *arg)
 {
     struct dentry_cache *cache = arg;
     bool expired = cache->expiry.result == 0 || cache->expiry.result == -ENOENT;
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link)
         if (expired && grant->id == cache->expiry.grant)
             grant_free(cache, grant);
-    }
     cache->expiry.grant = 0;
     waitq_wake(&cache->waiters, 0);
 }
@@ -313,9 +294,7 @@ void dentry_cache_wait(struct dentry_cache *cache, uint64_t node, waitq_fn *done
     uint64_t now_ns = cache_now_ns(cache);
     waitq_add(&cache->waiters, done, arg);
     cache_schedule_check(cache);
-    LIST_EACH(link, &cache->grants)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &cache->grants, link) {
         if (cache->expiry.grant != 0)
             return;
         if (grant->entry.parent != node || !grant_is_outdated(grant, now_ns))
@@ -344,9 +323,7 @@ void dentry_cache_free(struct dentry_cache *cache)
     waitq_wake(&cache->waiters, -EIO);
     if (cache->timer != 0)
         cache->config.face.cancel(cache->config.face.arg, cache->timer);
-    LIST_EACH(link, &cache->grants)
-    {
-        grant_free(cache, container_of(link, struct grant, link));
-    }
+    LIST_ITEMS (struct grant, grant, &cache->grants, link)
+        grant_free(cache, grant);
     free(cache);
 }

@@ -203,10 +203,8 @@ bool invalidate_idle(struct invalidate_queue *pages)
 void invalidate_free(struct invalidate_queue *pages)
 {
     pthread_join(pages->thread, NULL);
-    LIST_EACH(link, &pages->queue)
-    {
-        job_free(container_of(link, struct job, link));
-    }
+    LIST_ITEMS (struct job, job, &pages->queue, link)
+        job_free(job);
     map_free(&pages->dentries);
     pthread_cond_destroy(&pages->changed);
     pthread_mutex_destroy(&pages->mutex);

@@ -139,9 +139,7 @@ void ops_sweep(struct ops *ops)
 {
     uint64_t now_ns = ops->face.now_ns(ops->face.arg);
     uint64_t limit_ns = (uint64_t)(ops->timeout_ms + SWEEP_GRACE_MS) * 1000000;
-    LIST_EACH(link, &ops->requests)
-    {
-        struct request *request = container_of(link, struct request, link);
+    LIST_ITEMS (struct request, request, &ops->requests, link) {
         if (now_ns - request->begun_ns < limit_ns)
             break;
         if (request->waits || request->has_own_deadline ||
@@ -157,9 +155,7 @@ void ops_sweep(struct ops *ops)
 
 void ops_refuse(struct ops *ops, int error)
 {
-    LIST_EACH(link, &ops->requests)
-    {
-        struct request *request = container_of(link, struct request, link);
+    LIST_ITEMS (struct request, request, &ops->requests, link) {
         fuse_reply_err(request->req, error);
         mark_replied(request);
     }

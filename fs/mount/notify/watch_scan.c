@@ -127,12 +127,9 @@ static struct process **processes_select(const struct watch_scan *watchers, bool
         base_alloc((watchers->processes.count + 1) * sizeof(struct process *));
     uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
     *ret_count = 0;
-    MAP_EACH(entry, &watchers->processes)
-    {
-        struct process *process = entry->value;
+    MAP_VALUES (struct process, process, &watchers->processes)
         if (ended ? process->ended : process->due_ns != 0 && process->due_ns <= now_ns)
             selected[(*ret_count)++] = process;
-    }
     return selected;
 }
 
@@ -479,9 +476,7 @@ void watch_scan_free(struct watch_scan *watchers)
     pthread_cond_signal(&watchers->changed);
     pthread_mutex_unlock(&watchers->mutex);
     pthread_join(watchers->thread, NULL);
-    MAP_EACH(entry, &watchers->processes)
-    {
-        struct process *process = entry->value;
+    MAP_VALUES (struct process, process, &watchers->processes) {
         free(process->list.watches);
         free(process);
     }

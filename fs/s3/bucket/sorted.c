@@ -111,12 +111,9 @@ static void pool_make_room(struct s3_name_pool *pool)
 {
     while (pool->bytes > pool->bytes_max) {
         struct s3_sorted *largest = NULL;
-        LIST_EACH(link, &pool->all)
-        {
-            struct s3_sorted *names = container_of(link, struct s3_sorted, link);
+        LIST_ITEMS (struct s3_sorted, names, &pool->all, link)
             if (names->count > 1 && (largest == NULL || names->bytes > largest->bytes))
                 largest = names;
-        }
         if (largest == NULL)
             return;
         names_cut(largest, largest->count - max_size(largest->count / 8, 1));
@@ -287,10 +284,8 @@ struct s3_name_pool *s3_name_pool_new(const struct store_face *face, size_t byte
 
 void s3_name_pool_free(struct s3_name_pool *pool)
 {
-    LIST_EACH(link, &pool->all)
-    {
-        s3_sorted_free(container_of(link, struct s3_sorted, link));
-    }
+    LIST_ITEMS (struct s3_sorted, sorted, &pool->all, link)
+        s3_sorted_free(sorted);
     free(pool);
 }
 

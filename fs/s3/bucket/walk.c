@@ -367,9 +367,7 @@ static void walk_finish(struct walk *walk)
 {
     struct s3_listed *items = base_alloc((walk->count + 1) * sizeof *items);
     size_t count = 0;
-    LIST_EACH(link, &walk->items)
-    {
-        struct item *item = container_of(link, struct item, link);
+    LIST_ITEMS (struct item, item, &walk->items, link) {
         items[count++] = item->listed;
         free(item);
     }

@@ -196,9 +196,7 @@ void writers_handle(struct core *core, const struct rpc_request *request)
     struct writers_reply reply = {.status = TOYSTORE_OK, .sessions.count = 1};
     struct buf sessions = {0}, out = {0};
     session_item_encode(&sessions, &(struct session_item){core->session});
-    MAP_EACH(entry, &core->rpc->inbounds)
-    {
-        const struct inbound *inbound = entry->value;
+    MAP_VALUES (const struct inbound, inbound, &core->rpc->inbounds) {
         session_item_encode(&sessions, &(struct session_item){inbound->session});
         reply.sessions.count++;
     }

@@ -105,9 +105,7 @@ void versions_compare(struct check *check, const struct directory_node *bucket)
     directory_prefix(table, bucket, &prefix);
     count_annex(table, buf_slice(&prefix), ANNEX_LISTS, &slots);
     count_annex(table, buf_slice(&prefix), ANNEX_VERSIONS, &slots);
-    MAP_EACH(entry, &slots)
-    {
-        struct slot *slot = entry->value;
+    MAP_VALUES (struct slot, slot, &slots) {
         if (slot->found < slot->needed || slot->found > slot->allowed)
             note_slot(check, buf_slice(&prefix), slot);
         free(slot);

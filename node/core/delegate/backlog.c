@@ -198,12 +198,10 @@ static void wave_begin(struct core *core)
     wave = (unsigned)min_u64(wave, container_of(link, struct publication, link)->wave);
     backlog->wave_begun_us = core->now_us;
     backlog->retry_window = 0;
-    LIST_EACH(link, &backlog->unsent)
-    {
-        struct publication *publication = container_of(link, struct publication, link);
+    LIST_ITEMS (struct publication, publication, &backlog->unsent, link) {
         if (publication->wave != wave)
             continue;
-        list_remove(link);
+        list_remove(&publication->link);
         backlog->in_flight++;
         publication_start(core, publication);
     }
@@ -275,11 +273,8 @@ static void batch_on_due(struct core *core, struct timer *timer)
         backlog->stuck_since_us = core->now_us;
     LIST_EACH(link, &backlog->dirty)
     batch_take(core->delegations, container_of(link, struct held_name, dirty));
-    LIST_EACH(link, &backlog->unsent)
-    {
-        struct publication *publication = container_of(link, struct publication, link);
+    LIST_ITEMS (struct publication, publication, &backlog->unsent, link)
         publication->name->publication = publication;
-    }
     backlog->names = backlog->bytes = backlog->levels = 0;
     backlog->replaces = backlog->deletes = false;
     calls_wake(core); /* the backlog can take changes again */
@@ -307,9 +302,7 @@ void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, 
         {"it was still in a delegated backlog at the unmount, because a disk was full",
          "its deletion was still in a delegated backlog at the unmount, because a disk was full"}};
     const struct delegations *all = core->delegations;
-    MAP_EACH(entry, &all->names)
-    {
-        const struct held_name *name = entry->value;
+    MAP_VALUES (const struct held_name, name, &all->names) {
         if (!is_unpublished(name))
             continue;
         struct blob *path = table_whole_path(name->dir, table_stored_key(name));

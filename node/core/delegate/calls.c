@@ -125,9 +125,7 @@ void call_finish(struct core *core, pool_handle handle, const struct toystore_re
 
 void calls_fail_for_space(struct core *core)
 {
-    LIST_EACH(link, &core->delegations->waiting)
-    {
-        struct held_call *call = container_of(link, struct held_call, link);
+    LIST_ITEMS (struct held_call, call, &core->delegations->waiting, link) {
         if (!call->needs_space)
             continue;
         call_refuse(core, call, TOYSTORE_NO_SPACE,

@@ -132,9 +132,7 @@ void conflicts_answer(struct core *core, const struct held_call *call)
     struct slice name = slice_public(call->request.value);
     struct toystore_version version = {.kind = TOYSTORE_INTERNAL};
     struct toystore_result result = {.status = TOYSTORE_NOT_FOUND, .message = ""};
-    LIST_EACH(link, &core->delegations->conflicts->all)
-    {
-        struct conflict *conflict = container_of(link, struct conflict, link);
+    LIST_ITEMS (struct conflict, conflict, &core->delegations->conflicts->all, link) {
         bool is_file = same_op(conflict->file, file);
         bool is_directory = file.sequence != 0 && same_op(conflict->directory, file);
         /* A program that has closed the file opens the visitor's version in order to sync it. */

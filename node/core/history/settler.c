@@ -127,11 +127,8 @@ void settler_run(struct core *core)
 bool settler_hurry(struct core *core)
 {
     bool first, pending = false;
-    LIST_EACH(link, &core->unsettled->order)
-    {
-        struct unsettled_key *note = container_of(link, struct unsettled_key, link);
+    LIST_ITEMS (struct unsettled_key, note, &core->unsettled->order, link)
         pending = pending || (note->sloppy && can_settle(core, note, &first));
-    }
     if (pending) {
         core->history->audit->hurry_until_us = core->now_us + HURRY_MS * 1000ULL;
         settler_run(core);
@@ -153,9 +150,7 @@ bool settler_spans(struct core *core, uint64_t at_us)
 bool settler_blocks(struct core *core, uint64_t at_us, bool *blocked)
 {
     bool first, running = false;
-    LIST_EACH(link, &core->unsettled->order)
-    {
-        struct unsettled_key *note = container_of(link, struct unsettled_key, link);
+    LIST_ITEMS (struct unsettled_key, note, &core->unsettled->order, link) {
         if (!blocks(note, at_us))
             continue;
         blocked[unsettled_partition(core, note)] = true;

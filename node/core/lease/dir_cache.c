@@ -108,9 +108,7 @@ void dir_cache_free(struct dir_cache *names)
 static void evict_old(const struct core *core)
 {
     struct dir_cache *names = core->names;
-    LIST_EACH(link, &names->order)
-    {
-        struct directory *oldest = container_of(link, struct directory, link);
+    LIST_ITEMS (struct directory, oldest, &names->order, link) {
         if (names->directories.count <= DIRECTORIES_MAX && names->entries <= TOTAL_ENTRIES_MAX &&
             key_cache_lease_valid(core, &oldest->ask))
             return;
@@ -318,9 +316,8 @@ static uint64_t listing_begin(struct core *core, struct slice key, uint64_t afte
         timer_set_after_ms(core, &names->expire, EXPIRE_INTERVAL_MS, expire);
     map_put(&names->directories, key, directory);
     list_push_back(&names->order, &directory->link);
-    LIST_EACH(link, key_cache_puts(core))
-    {
-        struct slice put = container_of(link, struct key_cache_put, link)->key;
+    LIST_ITEMS (struct key_cache_put, item, key_cache_puts(core), link) {
+        struct slice put = item->key;
         if (put.size > 0 && slice_equal(key_parent(put), key))
             entry_get(core, directory, key_name(put))->put = true;
     }

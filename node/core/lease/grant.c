@@ -91,9 +91,7 @@ void grants_free(struct grants *grants)
 static void expire(struct core *core, struct timer *timer)
 {
     struct grants *grants = core->grants;
-    LIST_EACH(link, &grants->by_age)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &grants->by_age, link) {
         if (grant->until_us > core->now_us)
             break;
         grant_free(grants, grant);
@@ -208,12 +206,9 @@ void grants_changed(struct core *core, struct slice key)
 
 static struct grant *grant_find(const struct leased *leased, node_id node)
 {
-    LIST_EACH(link, &leased->holders)
-    {
-        struct grant *grant = container_of(link, struct grant, holder_link);
+    LIST_ITEMS (struct grant, grant, &leased->holders, holder_link)
         if (grant->node == node)
             return grant;
-    }
     return NULL;
 }
 
@@ -323,9 +318,7 @@ static void recall(struct recall *recall, struct slice key)
         return;
     struct blob *params = RPC_PARAMS(recall_request, {.key = key});
     leased->changing++; /* keeps grant_free() from freeing it */
-    LIST_EACH(link, &leased->holders)
-    {
-        struct grant *grant = container_of(link, struct grant, holder_link);
+    LIST_ITEMS (struct grant, grant, &leased->holders, holder_link) {
         bool over = grant->until_us <= core->now_us || has_left(core, grant);
         bool is_writer = !over && writer_has_invalidated(core, grant, recall->writer);
         if (is_writer)
@@ -377,12 +370,9 @@ void grant_handle_return(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed ReturnLeases");
         return;
     }
-    LIST_EACH(link, &core->grants->by_age)
-    {
-        struct grant *grant = container_of(link, struct grant, link);
+    LIST_ITEMS (struct grant, grant, &core->grants->by_age, link)
         if (grant->node == request->from && grant->asker != NO_WRITER &&
             session_compare(&grant->session, &returned.holder.session) == 0)
             grant_free(core->grants, grant);
-    }
     RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});
 }

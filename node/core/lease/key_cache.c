@@ -101,9 +101,7 @@ void key_cache_free(struct key_cache *memory)
 /* Evicts expired records, and the oldest ones while the cache exceeds BYTES_MAX. */
 static void evict_old(const struct core *core, struct key_cache *memory)
 {
-    LIST_EACH(link, &memory->by_age)
-    {
-        struct cached *cached = container_of(link, struct cached, link);
+    LIST_ITEMS (struct cached, cached, &memory->by_age, link) {
         if (key_cache_lease_valid(core, &cached->ask) && memory->bytes <= BYTES_MAX)
             return;
         evict(memory, cached);
@@ -280,12 +278,9 @@ static void invalidate(struct core *core, struct slice key)
     struct slot *slot = slot_of(core, key);
     slot->changes++;
     evict(core->memory, map_get(&core->memory->cached, key));
-    LIST_EACH(link, &core->memory->watches)
-    {
-        struct key_cache_watch *watch = container_of(link, struct key_cache_watch, link);
+    LIST_ITEMS (struct key_cache_watch, watch, &core->memory->watches, link)
         if (watch->slot == slot)
             timer_set(core, watch->timer, core->now_us, watch->fire);
-    }
 }
 
 uint64_t key_cache_valid_until(const struct core *core, struct slice key)
@@ -334,12 +329,9 @@ const struct key_cache_put *key_cache_pending_touch(const struct core *core, str
     const struct key_cache_put *found = NULL;
     if (slot_of(core, key)->puts != 1)
         return NULL;
-    LIST_EACH(link, &core->memory->puts)
-    {
-        const struct key_cache_put *put = container_of(link, struct key_cache_put, link);
+    LIST_ITEMS (const struct key_cache_put, put, &core->memory->puts, link)
         if (slice_equal(put->key, key))
             found = put;
-    }
     if (found == NULL || !found->touches)
         return NULL;
     struct listing listing;

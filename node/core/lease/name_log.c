@@ -47,10 +47,8 @@ struct name_logs *name_logs_new(void)
 
 void name_logs_free(struct name_logs *logs)
 {
-    LIST_EACH(link, &logs->by_age)
-    {
-        log_free(logs, container_of(link, struct name_log, link));
-    }
+    LIST_ITEMS (struct name_log, log, &logs->by_age, link)
+        log_free(logs, log);
     map_free(&logs->by_directory);
     free(logs);
 }
@@ -59,9 +57,7 @@ void name_logs_free(struct name_logs *logs)
 static void logs_trim(struct core *core)
 {
     struct name_logs *logs = core->name_logs;
-    LIST_EACH(link, &logs->by_age)
-    {
-        struct name_log *log = container_of(link, struct name_log, link);
+    LIST_ITEMS (struct name_log, log, &logs->by_age, link) {
         if (log->until_us > core->now_us && logs->by_directory.count <= LOGS_MAX)
             return;
         log_free(logs, log);

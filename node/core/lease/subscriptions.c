@@ -99,9 +99,7 @@ void subscriptions_free(struct subscriptions *follows)
 static void expire(struct core *core, struct timer *timer)
 {
     struct subscriptions *follows = core->follows;
-    LIST_EACH(link, &follows->by_age)
-    {
-        struct subscription *subscription = container_of(link, struct subscription, link);
+    LIST_ITEMS (struct subscription, subscription, &follows->by_age, link) {
         if (subscription->until_us > core->now_us)
             break;
         subscription_free(follows, subscription);
@@ -141,12 +139,9 @@ static struct subscriber *subscriber_get(struct subscriptions *follows, node_id 
 static struct subscription *subscription_find(const struct directory *directory,
                                               const struct subscriber *subscriber)
 {
-    LIST_EACH(link, &directory->follows)
-    {
-        struct subscription *subscription = container_of(link, struct subscription, directory_link);
+    LIST_ITEMS (struct subscription, subscription, &directory->follows, directory_link)
         if (subscription->subscriber == subscriber)
             return subscription;
-    }
     return NULL;
 }
 
@@ -235,10 +230,8 @@ static void queue_change(struct core *core, const struct changed_item *item)
     const struct directory *directory = map_get(&follows->directories, key_parent(item->key));
     if (directory == NULL)
         return;
-    LIST_EACH(link, &directory->follows)
-    {
-        struct subscriber *subscriber =
-            container_of(link, struct subscription, directory_link)->subscriber;
+    LIST_ITEMS (struct subscription, subscription, &directory->follows, directory_link) {
+        struct subscriber *subscriber = subscription->subscriber;
         if (session_compare(&subscriber->session, &item->op.session) == 0)
             continue;
         if (subscriber->items.size > CHANGED_SIZE_MAX || !members_alive(core, subscriber->node)) {

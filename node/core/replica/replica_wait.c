@@ -40,9 +40,7 @@ static void recall_on_reply(struct core *core, uint64_t handle, uint64_t index,
 static void let_gets_pass(struct core *core, struct replica_key *queue)
 {
     queue->waits = true;
-    LIST_EACH(link, &queue->waiting)
-    {
-        struct replica_op *op = container_of(link, struct replica_op, link);
+    LIST_ITEMS (struct replica_op, op, &queue->waiting, link) {
         if (op->depth != REPLICA_READ)
             continue;
         list_remove(&op->link);

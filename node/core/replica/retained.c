@@ -105,12 +105,9 @@ uint64_t retained_bytes(const struct core *core)
 uint64_t retained_bytes_for(const struct core *core, const struct retention *plan)
 {
     uint64_t bytes = 0;
-    MAP_EACH(entry, &core->retained->buckets)
-    {
-        const struct retained_bucket *bucket = entry->value;
+    MAP_VALUES (const struct retained_bucket, bucket, &core->retained->buckets)
         if (retained_pin_is_needed(plan, bucket->key.first_us, bucket->key.pin, NULL))
             bytes += bucket->bytes;
-    }
     return bytes;
 }
 
@@ -121,14 +118,11 @@ bool retained_has_gaps(const struct core *core)
 
 bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete)
 {
-    MAP_EACH(entry, &core->retained->buckets)
-    {
-        const struct retained_bucket *bucket = entry->value;
+    MAP_VALUES (const struct retained_bucket, bucket, &core->retained->buckets)
         if (bucket->gaps > 0 && bucket->key.first_us <= at_us &&
             at_us <= (bucket->key.pin & ~PIN_TRANSIENT) &&
             (complete || (bucket->key.pin & PIN_TRANSIENT) == 0))
             return true;
-    }
     return false;
 }
 

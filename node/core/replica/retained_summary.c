@@ -17,9 +17,7 @@ void retained_save(const struct core *core, struct buf *out)
     if (!retained_is_counted(core) || retained->chunks.count > 0)
         return;
     wire_put_U64(out, retained->buckets.count);
-    MAP_EACH(entry, &retained->buckets)
-    {
-        const struct retained_bucket *bucket = entry->value;
+    MAP_VALUES (const struct retained_bucket, bucket, &retained->buckets) {
         const uint64_t fields[BUCKET_FIELDS] = {bucket->key.first_us, bucket->key.pin,
                                                 bucket->count,        bucket->bytes,
                                                 bucket->marked,       bucket->gaps};

@@ -88,12 +88,9 @@ uint64_t retained_surveyed_bytes(const struct core *core, const struct retention
                                  enum space_pool pool)
 {
     uint64_t bytes = 0;
-    MAP_EACH(entry, &core->retained->survey.buckets)
-    {
-        const struct survey_bucket *bucket = entry->value;
+    MAP_VALUES (const struct survey_bucket, bucket, &core->retained->survey.buckets)
         if (retained_pin_is_needed(plan, bucket->key.first_us, bucket->key.pin, NULL))
             bytes += pool == SPACE_POOLS ? bucket->all_bytes : bucket->bytes[pool];
-    }
     return bytes;
 }
 

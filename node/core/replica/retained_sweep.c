@@ -162,11 +162,8 @@ static void drop_buckets(struct retained *retained, uint64_t pin_us)
 {
     for (bool dropped = true; dropped;) {
         struct retained_bucket *found = NULL;
-        MAP_EACH(entry, &retained->buckets)
-        {
-            struct retained_bucket *bucket = entry->value;
+        MAP_VALUES (struct retained_bucket, bucket, &retained->buckets)
             found = bucket->key.pin == pin_us ? bucket : found;
-        }
         dropped = found != NULL;
         if (dropped)
             free(map_remove(&retained->buckets, slice_of(&found->key, sizeof found->key)));

@@ -58,11 +58,9 @@ static struct peer *least_busy_reader(struct core *core, const struct peer *main
 
 static bool has_chunk(struct list *calls, uint64_t hash)
 {
-    LIST_EACH(link, calls)
-    {
-        if (container_of(link, struct pending, link)->chunk_hash == hash)
+    LIST_ITEMS (struct pending, pending, calls, link)
+        if (pending->chunk_hash == hash)
             return true;
-    }
     return false;
 }
 

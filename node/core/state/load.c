@@ -60,13 +60,11 @@ void load_set_server(struct core *core, const char *mount_point)
 
 static void forget_idle(struct load *load, uint64_t now_us)
 {
-    LIST_EACH(link, &load->named)
-    {
-        struct source *source = container_of(link, struct source, link);
+    LIST_ITEMS (struct source, source, &load->named, link) {
         if (now_us - source->active_us < LOAD_IDLE_S * UINT64_C(1000000))
             break;
         map_remove(&load->by_key, slice_of(source->key, source->key_size));
-        list_remove(link);
+        list_remove(&source->link);
         free(source);
     }
 }
@@ -185,10 +183,7 @@ void load_report(struct core *core, struct arena *arena, struct load_report *rep
                    &load->fixed[LOAD_MOUNT]);
     if (!load->is_server)
         put_source(arena, report, LOAD_PROGRAM, self, &load->fixed[LOAD_PROGRAM]);
-    LIST_EACH(link, &load->named)
-    {
-        const struct source *source = container_of(link, struct source, link);
+    LIST_ITEMS (const struct source, source, &load->named, link)
         put_source(arena, report, source->key[0], slice_of(source->key + 1, source->key_size - 1),
                    source);
-    }
 }

@@ -152,13 +152,10 @@ static void resumed_on_committed(struct core *core, const struct core_event *eve
 /* Returns true while members may still be about to confirm a peer's history. */
 static bool is_polling(const struct core *core)
 {
-    MAP_EACH(entry, &core->lineage->peers)
-    {
-        const struct lineage_peer *peer = entry->value;
+    MAP_VALUES (const struct lineage_peer, peer, &core->lineage->peers)
         if (peer->relation != LINEAGE_WITHIN &&
             (peer->differs_since_us == 0 || !has_passed(core, peer->differs_since_us, POLL_MS)))
             return true;
-    }
     return false;
 }
 
@@ -203,9 +200,7 @@ static void tick_on_timer(struct core *core, struct timer *timer)
     node_id *silent = base_alloc((peers->count + 1) * sizeof *silent);
     size_t silent_count = 0;
     bool has_rift = false;
-    MAP_EACH(entry, peers)
-    {
-        struct lineage_peer *peer = entry->value;
+    MAP_VALUES (struct lineage_peer, peer, peers) {
         if (has_passed(core, peer->heard_us, SILENCE_MS)) {
             silent[silent_count++] = peer->id;
             continue;
@@ -307,9 +302,7 @@ static bool abandons(const struct core *core, const struct lineage_peer *peer)
 uint32_t lineage_rift_flags(const struct core *core, node_id receiver)
 {
     uint32_t flags = 0;
-    MAP_EACH(entry, &core->lineage->peers)
-    {
-        const struct lineage_peer *peer = entry->value;
+    MAP_VALUES (const struct lineage_peer, peer, &core->lineage->peers) {
         flags |= (peer->refusal & LINEAGE_ABANDONS) != 0 ? LINEAGE_DISPUTED : 0;
         if (peer->id == receiver && lineage_verdict_keeps_out(peer->verdict))
             flags |= LINEAGE_KEEPS_OUT | (abandons(core, peer) ? LINEAGE_ABANDONS : 0U);
@@ -381,9 +374,7 @@ void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const
     struct lineage_case facts = count_own_layout(core);
     bool runs = is_running(core, &facts);
     bool is_self_abandoned = !runs && (lineage_rift_flags(core, 0) & LINEAGE_DISPUTED) != 0;
-    MAP_EACH(entry, &core->lineage->peers)
-    {
-        const struct lineage_peer *peer = entry->value;
+    MAP_VALUES (const struct lineage_peer, peer, &core->lineage->peers) {
         if (!has_lasting_rift(peer))
             continue;
         bool keeps_out = lineage_verdict_keeps_out(peer->verdict);

@@ -62,9 +62,7 @@ void disk_release(struct disk *disk, enum disk_health at_best)
     disk->scrub.asked = false;
     lane_cancel(disk->lanes[LANE_READ]);
     lane_cancel(disk->lanes[LANE_WRITE]);
-    LIST_EACH(link, &disk->untidy)
-    {
-        struct pack *pack = container_of(link, struct pack, untidy);
+    LIST_ITEMS (struct pack, pack, &disk->untidy, untidy) {
         pack->must_sweep = pack->must_sweep || pack->freed_count > 0;
         pack->sweep_generation = disk->packs->generation;
         pack->freed_count = 0;

@@ -300,9 +300,7 @@ void revalidation_advance(struct disk *disk)
         revalidation_patrol(disk);
     if (!disk_is_online(disk) || disk->paused || disk_runs(disk, WORK_REVALIDATION))
         return;
-    LIST_EACH(link, &disk->doubted)
-    {
-        struct pack *pack = container_of(link, struct pack, doubted);
+    LIST_ITEMS (struct pack, pack, &disk->doubted, doubted) {
         if (!revalidation_is_due(pack))
             continue;
         pack_seal(pack);

@@ -81,12 +81,9 @@ static unsigned pools_of(const struct disk *disk)
 static uint64_t bytes_to_punch(const struct disk *disk)
 {
     uint64_t bytes = 0;
-    LIST_EACH(link, &disk->untidy)
-    {
-        const struct pack *pack = container_of(link, struct pack, untidy);
+    LIST_ITEMS (const struct pack, pack, &disk->untidy, untidy)
         for (size_t i = 0; i < pack->freed_count; i++)
             bytes += pack->freed[i].range.size;
-    }
     return bytes;
 }
 

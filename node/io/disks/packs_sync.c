@@ -66,13 +66,10 @@ static void flush_continue(struct request *request)
     struct place *at = &request->place;
     for (; at->disk < request->packs->disk_count; at->disk++, at->pack = 0) {
         struct pack *next = NULL;
-        LIST_EACH(link, &request->packs->disks[at->disk]->unstable)
-        {
-            struct pack *pack = container_of(link, struct pack, unstable);
+        LIST_ITEMS (struct pack, pack, &request->packs->disks[at->disk]->unstable, unstable)
             if (pack->number >= at->pack && is_unflushed(pack) &&
                 (next == NULL || pack->number < next->number))
                 next = pack;
-        }
         if (next == NULL)
             continue;
         if (next->state == PACK_UNVERIFIED || !disk_is_online(next->disk)) {
@@ -91,11 +88,8 @@ void flush_begin(struct request *request)
 {
     struct packs *packs = request->packs;
     for (size_t i = 0; i < packs->disk_count; i++) {
-        LIST_EACH(link, &packs->disks[i]->unstable)
-        {
-            struct pack *pack = container_of(link, struct pack, unstable);
+        LIST_ITEMS (struct pack, pack, &packs->disks[i]->unstable, unstable)
             pack->flush_upto = pack->written;
-        }
         disk_advance(packs->disks[i]);
     }
     flush_continue(request);
@@ -109,16 +103,14 @@ static void pack_wake(struct pack *pack)
 {
     struct list ready, *link;
     list_init(&ready);
-    LIST_EACH(waiting, &pack->waiting)
-    {
-        struct request *request = container_of(waiting, struct request, link);
+    LIST_ITEMS (struct request, request, &pack->waiting, link) {
         if (request->kind == BODY_STAGE && pack->lost_writes &&
             request->place.offset >= pack->synced) {
             stage_again(request, pack->disk, -EIO);
         } else if (!disk_is_online(pack->disk) || pack_has_synced(pack, request->place.offset) ||
                    (request->kind == BODY_FLUSH && pack->lost_writes)) {
-            list_remove(waiting);
-            list_push_back(&ready, waiting);
+            list_remove(&request->link);
+            list_push_back(&ready, &request->link);
         }
     }
     while ((link = list_pop_front(&ready)) != NULL) {
@@ -254,9 +246,7 @@ static bool sync_is_due(const struct pack *pack)
  * with waiting requests come first. */
 static struct pack *next_pack(struct disk *disk)
 {
-    LIST_EACH(link, &disk->unstable)
-    {
-        struct pack *pack = container_of(link, struct pack, unstable);
+    LIST_ITEMS (struct pack, pack, &disk->unstable, unstable) {
         if (pack->state == PACK_UNVERIFIED && disk->open != NULL && sync_is_due(disk->open))
             return disk->open;
         if (pack->state == PACK_UNVERIFIED

@@ -79,12 +79,9 @@ bool pack_is_kept(const struct pack *pack)
 
 void tidy_release(struct disk *disk)
 {
-    LIST_EACH(link, &disk->kept)
-    {
-        struct pack *pack = container_of(link, struct pack, untidy);
+    LIST_ITEMS (struct pack, pack, &disk->kept, untidy)
         if (!pack_is_kept(pack))
             pack_want_sweep(pack); /* which waits until the end of a rollback is durable */
-    }
 }
 
 bool disk_must_search(const struct disk *disk)
@@ -436,9 +433,8 @@ void tidy_advance(struct disk *disk)
         chore_begin(disk, NULL, CHORE_LIST, &(struct buf){0});
         return;
     }
-    LIST_EACH(link, &disk->untidy)
-    {
-        tidy_pack(container_of(link, struct pack, untidy));
+    LIST_ITEMS (struct pack, pack, &disk->untidy, untidy) {
+        tidy_pack(pack);
         if (disk_runs(disk, WORK_TIDY) || disk->paused)
             return;
     }
@@ -448,13 +444,10 @@ int disk_purged(const struct disk *disk, uint64_t generation)
 {
     if (!disk_is_configured(disk) && disk->number != DATA_DISK)
         return 0;
-    LIST_EACH(link, &disk->untidy)
-    {
-        const struct pack *pack = container_of(link, struct pack, untidy);
+    LIST_ITEMS (const struct pack, pack, &disk->untidy, untidy)
         if (pack->must_sweep || (pack->tidying && disk->tidy_generation <= generation) ||
             (pack->freed_count > 0 && pack->freed[0].generation <= generation))
             return !disk_is_online(disk) || (disk->paused && disk->tidy_error < 0) ? -EIO : -EAGAIN;
-    }
     /* The purge itself reports aside-DATE. */
     return list_empty(&disk->kept) || disk->packs->quarantine ? 0 : -EINPROGRESS;
 }

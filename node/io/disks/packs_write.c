@@ -427,9 +427,7 @@ void stage_again(struct request *request, const struct disk *not_on, int status)
 
 void stages_evade(struct disk *disk)
 {
-    LIST_EACH(link, &disk->writes)
-    {
-        struct request *request = container_of(link, struct request, link);
+    LIST_ITEMS (struct request, request, &disk->writes, link) {
         bool busy = false;
         if (draw_disk(request, &busy) != NULL)
             stage_again(request, NULL, 0);

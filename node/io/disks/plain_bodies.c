@@ -202,11 +202,8 @@ static void plain_report(struct bodies *bodies, struct body_report *ret)
 static void plain_free(struct bodies *bodies)
 {
     struct plain_bodies *plain = plain_of(bodies);
-    MAP_EACH(entry, &plain->staged)
-    {
-        struct blob *body = entry->value;
+    MAP_VALUES (struct blob, body, &plain->staged)
         blob_unref(&body);
-    }
     map_free(&plain->staged);
     free(plain);
 }

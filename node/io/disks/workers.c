@@ -180,12 +180,9 @@ void workers_stop(struct workers *workers)
         continue;
     pthread_mutex_lock(&workers->mutex);
     workers->state = WORKERS_STOPPED;
-    LIST_EACH(link, &workers->lanes)
-    {
-        struct lane *lane = container_of(link, struct lane, link);
+    LIST_ITEMS (struct lane, lane, &workers->lanes, link)
         for (unsigned i = 0; i < lane->idle_threads; i++)
             sem_post(&lane->has_job);
-    }
     pthread_mutex_unlock(&workers->mutex);
 }
 
@@ -193,9 +190,7 @@ void workers_free(struct workers *workers)
 {
     assert(workers->state == WORKERS_STOPPED);
     bool abandoned = workers->jobs > 0; /* their threads will still use the lanes and the mutex */
-    LIST_EACH(link, &workers->lanes)
-    {
-        struct lane *lane = container_of(link, struct lane, link);
+    LIST_ITEMS (struct lane, lane, &workers->lanes, link) {
         for (unsigned i = 0; i < lane->thread_count; i++)
             if (abandoned)
                 pthread_detach(lane->threads[i]);

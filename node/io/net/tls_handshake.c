@@ -122,9 +122,7 @@ bool tcp_conn_check_guard(struct tcp_conn *conn)
 void tcp_guard_changed(struct tcp *tcp)
 {
     const struct guard *guard = tcp->driver->guard;
-    LIST_EACH(link, &tcp->all)
-    {
-        struct tcp_conn *conn = container_of(link, struct tcp_conn, all);
+    LIST_ITEMS (struct tcp_conn, conn, &tcp->all, all) {
         conn->guard_changed = true;
         if (!conn->is_lent && !conn->connecting)
             tcp_conn_check_guard(conn);

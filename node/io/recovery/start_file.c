@@ -196,11 +196,8 @@ int start_file_write(const struct start_file *start, const struct blob *bytes)
 
 void start_file_free(struct start_file *start)
 {
-    MAP_EACH(entry, &start->now)
-    {
-        struct blob *value = entry->value;
+    MAP_VALUES (struct blob, value, &start->now)
         blob_unref(&value);
-    }
     map_free(&start->now);
     free(start->pairs);
     blob_unref(&start->read);

@@ -231,13 +231,10 @@ static bool change_is_pending(const struct ledger *ledger, struct slice key)
 {
     if (ledger->sharing_groups > 0)
         return true;
-    LIST_EACH(link, &ledger->groups)
-    {
-        const struct ledger_group *group = container_of(link, struct ledger_group, link);
+    LIST_ITEMS (const struct ledger_group, group, &ledger->groups, link)
         for (size_t i = 0; i < group->change_count; i++)
             if (slice_equal(blob_slice(group->changes[i].key), key))
                 return true;
-    }
     return false;
 }
 

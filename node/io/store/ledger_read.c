@@ -174,9 +174,7 @@ static bool scans_are_equal(const struct action *a, const struct action *b)
 /* Returns true if a waiting scan will answer this one too. */
 static bool share_waiting_scan(const struct ledger_read *read)
 {
-    LIST_EACH(link, &read->ledger->waiting_reads)
-    {
-        struct ledger_read *other = container_of(link, struct ledger_read, link);
+    LIST_ITEMS (struct ledger_read, other, &read->ledger->waiting_reads, link) {
         if (other->run == scan_run && scans_are_equal(other->action, read->action)) {
             assert(read->sharers.size == 0); /* equal scans never wait side by side */
             buf_append(&other->sharers, &read->action->resume, sizeof read->action->resume);

@@ -35,12 +35,9 @@ static bool are_all_slow(const struct relays *relays, const struct relay *relay)
 {
     if (relays->overtaken_us >= relay->begun_us)
         return false;
-    MAP_EACH(entry, &relays->by_key)
-    {
-        const struct relay *other = entry->value;
+    MAP_VALUES (const struct relay, other, &relays->by_key)
         if (other->node != relay->node && other->state == RELAY_WAITING)
             return true;
-    }
     return false;
 }
 

@@ -58,12 +58,9 @@ static uint64_t distance_us(const struct core *core, node_id node)
 static size_t backlog_bytes(const struct core *core, node_id node)
 {
     size_t bytes = 0;
-    MAP_EACH(entry, &core->coord->relays->by_key)
-    {
-        const struct relay *relay = entry->value;
+    MAP_VALUES (const struct relay, relay, &core->coord->relays->by_key)
         if (relay->node == node && relay_lacks_quorum(relay))
             bytes += relay->size;
-    }
     return bytes;
 }
 
