@@ -499,10 +499,7 @@ struct member_list {
 static void copy_member(void *arg, const struct toystore_member *member)
 {
     struct member_list *list = arg;
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity ? list->capacity * 2 : 16;
-        list->copies = base_realloc(list->copies, list->capacity * sizeof *list->copies);
-    }
+    ARRAY_RESERVE(list->copies, list->count, list->capacity, 16);
     struct member_copy *copy = &list->copies[list->count++];
     copy->member = *member;
     snprintf(copy->name, sizeof copy->name, "%s", member->name);

@@ -18,11 +18,7 @@ static void close_directories(struct copy_queue *queue, size_t depth)
 
 static void push_directory(struct copy_queue *queue, struct vfs_node *node, int error)
 {
-    if (queue->depth == queue->capacity) {
-        queue->capacity = 2 * queue->capacity + 8;
-        queue->directories =
-            base_realloc(queue->directories, queue->capacity * sizeof *queue->directories);
-    }
+    ARRAY_RESERVE(queue->directories, queue->depth, queue->capacity, 8);
     queue->directories[queue->depth++] = (struct open_directory){vfs_node_ref(node), error};
 }
 

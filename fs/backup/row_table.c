@@ -95,10 +95,7 @@ bool row_cursor_next(struct row_cursor *at)
             break;
         leave_level(at);
     }
-    if (at->depth == at->capacity) {
-        at->capacity = 2 * at->capacity + 8;
-        at->levels = base_realloc(at->levels, at->capacity * sizeof *at->levels);
-    }
+    ARRAY_RESERVE(at->levels, at->depth, at->capacity, 8);
     struct row_level *level = &at->levels[at->depth++];
     memcpy(&level->row, &record.row, sizeof level->row); /* with its padding, for leave_level() */
     memcpy(&level->stored, &record.row, sizeof level->stored);

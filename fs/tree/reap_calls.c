@@ -24,10 +24,7 @@ void reap_item_free(struct item *item)
 
 void reap_items_add(struct items *items, struct item *item)
 {
-    if (items->count == items->capacity) {
-        items->capacity = max_size(16, 2 * items->capacity);
-        items->at = base_realloc(items->at, items->capacity * sizeof(struct item *));
-    }
+    ARRAY_RESERVE(items->at, items->count, items->capacity, 16);
     items->at[items->count++] = item;
 }
 

@@ -231,10 +231,7 @@ static int compare_chunks(const void *left, const void *right)
 
 static void add_piece(struct rewrite *rewrite, struct extent piece)
 {
-    if (rewrite->piece_count == rewrite->piece_capacity) {
-        rewrite->piece_capacity = max_size(STEP_CHUNKS, 2 * rewrite->piece_capacity);
-        rewrite->pieces = base_realloc(rewrite->pieces, rewrite->piece_capacity * sizeof piece);
-    }
+    ARRAY_RESERVE(rewrite->pieces, rewrite->piece_count, rewrite->piece_capacity, STEP_CHUNKS);
     segment_ref(piece.segment);
     rewrite->pieces[rewrite->piece_count++] = piece;
 }

@@ -71,4 +71,17 @@ void *base_copy(const void *data, size_t size); /* never NULL, also for size 0 *
 char *base_string(struct slice text);           /* copy with a closing NUL */
 _Noreturn void base_out_of_memory(size_t size);
 
+/* Makes space for one more item in the allocated array `items`, which has `count` items. A full
+ * array doubles its `capacity`, a size_t; an array without any gets `first`. */
+#define ARRAY_RESERVE(items, count, capacity, first)                                               \
+    ((items) = array_reserve(items, sizeof(__typeof__(*(items))), count, &(capacity), first))
+static inline void *array_reserve(void *items, size_t item_size, size_t count, size_t *capacity,
+                                  size_t first)
+{
+    if (count < *capacity)
+        return items;
+    *capacity = max_size(first, 2 * *capacity);
+    return base_realloc(items, *capacity * item_size);
+}
+
 #endif

@@ -28,9 +28,7 @@ void scratch_init(struct scratch *scratch, size_t buffer_size)
 
 void scratch_free(struct scratch *scratch)
 {
-    MAP_EACH(entry, &scratch->pages)
-    free(entry->value);
-    map_free(&scratch->pages);
+    map_free_with_values(&scratch->pages);
     buf_free(&scratch->free_extents);
     *scratch = (struct scratch){0};
 }

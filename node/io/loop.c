@@ -42,10 +42,7 @@ int driver_post(struct driver *driver, void (*call)(void *arg), void *arg)
     } else if (embed->post_count == DRIVER_POSTS_MAX) {
         status = -EBUSY;
     } else {
-        if (embed->post_count == embed->post_capacity) {
-            embed->post_capacity = embed->post_capacity ? 2 * embed->post_capacity : 16;
-            embed->posts = base_realloc(embed->posts, embed->post_capacity * sizeof *embed->posts);
-        }
+        ARRAY_RESERVE(embed->posts, embed->post_count, embed->post_capacity, 16);
         embed->posts[embed->post_count++] = (struct post){call, arg};
         uv_async_send(&embed->wake);
     }

@@ -163,9 +163,5 @@ void survey_find_paths(struct lock_survey *survey, const char *top)
         survey_note_gap(survey, "the paths of %zu locked files are unknown; %s", finder.unknown,
                         top != NULL ? "see toystore check"
                                     : "name a file, or a directory to search, such as /");
-    MAP_EACH(entry, &finder.paths)
-    {
-        free(entry->value);
-    }
-    map_free(&finder.paths);
+    map_free_with_values(&finder.paths);
 }

@@ -236,11 +236,7 @@ void collect_cluster(const struct cli *cli, struct facts *facts, struct jobs *ot
             add_members(others, &tasks, job);
     }
     facts_collect(facts, others, collect_ms);
-    MAP_EACH(entry, &tasks)
-    {
-        free(entry->value);
-    }
-    map_free(&tasks);
+    map_free_with_values(&tasks);
     jobs_free(&asked);
     free(contacts);
 }

@@ -25,9 +25,7 @@ static void baseline_free(struct baseline *baseline)
 {
     if (baseline == NULL)
         return;
-    MAP_EACH(entry, &baseline->entries)
-    free(entry->value);
-    map_free(&baseline->entries);
+    map_free_with_values(&baseline->entries);
     free(baseline);
 }
 

@@ -265,10 +265,7 @@ static void upload(struct compaction *op, struct segment *chunk)
 
 static void add_item(struct compaction *op, const struct extent *from, struct segment *chunk)
 {
-    if (op->count == op->capacity) {
-        op->capacity = max_size(64, 2 * op->capacity);
-        op->items = base_realloc(op->items, op->capacity * sizeof *op->items);
-    }
+    ARRAY_RESERVE(op->items, op->count, op->capacity, 64);
     op->items[op->count++] = (struct relocation){
         from->segment->chunk, from->start,
         (struct extent){from->offset, from->size, chunk->size, segment_ref(chunk)}};

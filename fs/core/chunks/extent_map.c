@@ -321,10 +321,7 @@ static void holes_add(struct holes *holes, struct file_range hole)
     for (; last < holes->count && holes->items[last].offset <= hole.end; last++)
         hole = (struct file_range){min_u64(hole.offset, holes->items[last].offset),
                                    max_u64(hole.end, holes->items[last].end)};
-    if (holes->count == holes->capacity) {
-        holes->capacity = max_size(4, 2 * holes->capacity);
-        holes->items = base_realloc(holes->items, holes->capacity * sizeof hole);
-    }
+    ARRAY_RESERVE(holes->items, holes->count, holes->capacity, 4);
     memmove(holes->items + first + 1, holes->items + last, (holes->count - last) * sizeof hole);
     holes->items[first] = hole;
     holes->count = holes->count + 1 - (last - first);

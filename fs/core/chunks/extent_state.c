@@ -13,9 +13,7 @@
 void segment_table_free(struct segment_table *table)
 {
     segments_free(&table->all);
-    MAP_EACH(entry, &table->numbers)
-    free(entry->value);
-    map_free(&table->numbers);
+    map_free_with_values(&table->numbers);
 }
 
 /* Serializes the segment `written`; or deserializes one and returns it, or NULL if malformed. */

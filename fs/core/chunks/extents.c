@@ -76,11 +76,7 @@ void segment_unref(struct segment *segment)
 
 void segments_add(struct segments *segments, struct segment *segment)
 {
-    if (segments->count == segments->capacity) {
-        segments->capacity = max_size(16, 2 * segments->capacity);
-        segments->items =
-            base_realloc(segments->items, segments->capacity * sizeof(struct segment *));
-    }
+    ARRAY_RESERVE(segments->items, segments->count, segments->capacity, 16);
     segments->items[segments->count++] = segment_ref(segment);
 }
 

@@ -54,10 +54,7 @@ struct firm *firm_new(struct fs *fs)
 
 static struct firm_key *firm_add(struct firm *firm, struct slice text)
 {
-    if (firm->count == firm->capacity) {
-        firm->capacity = firm->capacity ? 2 * firm->capacity : 16;
-        firm->keys = base_realloc(firm->keys, firm->capacity * sizeof *firm->keys);
-    }
+    ARRAY_RESERVE(firm->keys, firm->count, firm->capacity, 16);
     struct firm_key *key = &firm->keys[firm->count++];
     *key = (struct firm_key){.text = slice_of(base_string(text), text.size)};
     return key;

@@ -13,11 +13,7 @@ static void note_change(struct leaf_edits *edits, const struct file_extent *exte
         edits->changes[count - 1].bytes += bytes;
         return;
     }
-    if (count == edits->change_capacity) {
-        edits->change_capacity = max_size(64, 2 * count);
-        edits->changes =
-            base_realloc(edits->changes, edits->change_capacity * sizeof *edits->changes);
-    }
+    ARRAY_RESERVE(edits->changes, count, edits->change_capacity, 64);
     edits->changes[edits->change_count++] =
         (struct usage_change){extent->chunk, extent->chunk_size, bytes};
 }

@@ -199,10 +199,7 @@ static bool hold_keep(struct page_hold *hold, struct cache_entry *entry)
 static void hold_add_missing(struct page_hold *hold, const struct file_page *page,
                              struct cache_entry *entry)
 {
-    if (hold->missing_count == hold->missing_capacity) {
-        hold->missing_capacity = max_size(4, 2 * hold->missing_capacity);
-        hold->missing = base_realloc(hold->missing, hold->missing_capacity * sizeof *hold->missing);
-    }
+    ARRAY_RESERVE(hold->missing, hold->missing_count, hold->missing_capacity, 4);
     hold->missing[hold->missing_count++] = (struct page_fetch){*page, entry, hold};
     page_cache_ref(entry->cache);
 }

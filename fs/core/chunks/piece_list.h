@@ -14,10 +14,7 @@ struct piece_list {
 
 static inline void piece_list_add(struct piece_list *list, struct toystore_op name, bool is_page)
 {
-    if (list->count == list->capacity) {
-        list->capacity = max_size(16, 2 * list->capacity);
-        list->items = base_realloc(list->items, list->capacity * sizeof *list->items);
-    }
+    ARRAY_RESERVE(list->items, list->count, list->capacity, 16);
     list->items[list->count++] = (struct leftover_piece){name, is_page};
 }
 

@@ -31,10 +31,7 @@ void changes_add(struct changes *changes, struct change change, size_t frozen)
             return;
         }
     }
-    if (changes->count == changes->capacity) {
-        changes->capacity = changes->capacity ? changes->capacity * 2 : 4;
-        changes->items = base_realloc(changes->items, changes->capacity * sizeof *changes->items);
-    }
+    ARRAY_RESERVE(changes->items, changes->count, changes->capacity, 4);
     changes->items[changes->count++] = change;
 }
 

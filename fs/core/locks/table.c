@@ -15,10 +15,7 @@ void lock_table_free(struct lock_table *table)
 
 static void append(struct lock_table *table, const struct lock *lock)
 {
-    if (table->count == table->capacity) {
-        table->capacity = table->capacity ? 2 * table->capacity : 4;
-        table->items = base_realloc(table->items, table->capacity * sizeof *table->items);
-    }
+    ARRAY_RESERVE(table->items, table->count, table->capacity, 4);
     table->items[table->count++] = *lock;
 }
 

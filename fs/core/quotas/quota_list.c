@@ -131,9 +131,7 @@ void quotas_account(struct fs *fs, struct slice directory, const struct slice *o
 
 static void clear_unlisted(struct quotas *quotas)
 {
-    MAP_EACH(entry, &quotas->unlisted)
-    free(entry->value);
-    map_free(&quotas->unlisted);
+    map_free_with_values(&quotas->unlisted);
     quotas->unlisted_us = 0;
 }
 

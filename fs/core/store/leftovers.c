@@ -82,11 +82,7 @@ static void add_piece(struct leftovers *leftovers, struct leftover *leftover,
         return;
     }
     leftovers->piece_count++;
-    if (leftover->piece_count == leftover->piece_capacity) {
-        leftover->piece_capacity = max_size(4, 2 * leftover->piece_capacity);
-        leftover->pieces =
-            base_realloc(leftover->pieces, leftover->piece_capacity * sizeof *leftover->pieces);
-    }
+    ARRAY_RESERVE(leftover->pieces, leftover->piece_count, leftover->piece_capacity, 4);
     leftover->pieces[leftover->piece_count++] = piece;
 }
 

@@ -22,11 +22,7 @@ struct versions_cursor {
 static char *texts_add(struct texts *texts, const char *directory, const char *name)
 {
     struct buf path = {0};
-    if (texts->count == texts->capacity) {
-        texts->capacity = 2 * texts->capacity + 16;
-        texts->items =
-            (char **)base_realloc((void *)texts->items, texts->capacity * sizeof(char *));
-    }
+    ARRAY_RESERVE(texts->items, texts->count, texts->capacity, 16);
     buf_append(&path, directory, strlen(directory));
     buf_append(&path, "/", path.size > 0);
     buf_append(&path, name, strlen(name));

@@ -39,9 +39,7 @@ struct forks *forks_new(void)
 
 void forks_free(struct forks *forks)
 {
-    MAP_EACH(entry, &forks->ancestries)
-    free(entry->value);
-    map_free(&forks->ancestries);
+    map_free_with_values(&forks->ancestries);
     free(forks);
 }
 

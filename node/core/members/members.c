@@ -25,10 +25,7 @@ void members_free(struct members *members)
 struct member_entry *members_append(struct core *core, struct member *self)
 {
     struct members *members = core->members;
-    if (members->count == members->capacity) {
-        members->capacity = members->capacity ? members->capacity * 2 : 16;
-        members->list = base_realloc(members->list, members->capacity * sizeof(void *));
-    }
+    ARRAY_RESERVE(members->list, members->count, members->capacity, 16);
     struct member_entry *m = base_alloc(sizeof *m);
     m->member = self ? self : &m->own;
     m->position = members->count;

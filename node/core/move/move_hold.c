@@ -158,10 +158,7 @@ static void commit_held(struct core *core);
 void hold_done(struct core *core, struct hold *hold)
 {
     struct move *move = core->move;
-    if (move->held_count == move->held_capacity) {
-        move->held_capacity = move->held_capacity ? move->held_capacity * 2 : 64;
-        move->held = base_realloc(move->held, move->held_capacity * sizeof *move->held);
-    }
+    ARRAY_RESERVE(move->held, move->held_count, move->held_capacity, 64);
     uint32_t partition = hold->partition;
     move->held[move->held_count++] =
         (struct view_held){partition, hold->reached, hold->mode != HOLD_TAKE};

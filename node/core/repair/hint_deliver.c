@@ -66,10 +66,7 @@ static void queue_add(struct core *core, struct hint_lane *lane, struct slice ke
         lane->added = true;
         return;
     }
-    if (lane->queue_count == lane->queue_size) {
-        lane->queue_size = lane->queue_size ? lane->queue_size * 2 : HINT_PARCEL_MAX;
-        lane->queue = base_realloc(lane->queue, lane->queue_size * sizeof *lane->queue);
-    }
+    ARRAY_RESERVE(lane->queue, lane->queue_count, lane->queue_size, HINT_PARCEL_MAX);
     lane->queue[lane->queue_count++] =
         (struct hint_key){view_partition_of(core, key), blob_copy(key)};
     lane->found++;

@@ -77,10 +77,7 @@ bool orphans_add(struct core *core, const struct unfetched *chunk)
     if (orphans->done != NULL || orphans->count == UNFETCHED_MAX || core->stopping ||
         !protocol_allows(core, PROTOCOL_IN_USE) || !is_part_of_file(blob_slice(chunk->key)))
         return false;
-    if (orphans->count == orphans->capacity) {
-        orphans->capacity = max_size(16, 2 * orphans->capacity);
-        orphans->chunks = base_realloc(orphans->chunks, orphans->capacity * sizeof *chunk);
-    }
+    ARRAY_RESERVE(orphans->chunks, orphans->count, orphans->capacity, 16);
     orphans->chunks[orphans->count++] = (struct unfetched){
         .key = blob_ref(chunk->key), .cause = chunk->cause, .is_deleted = chunk->is_deleted};
     return true;

@@ -98,10 +98,7 @@ void range_digest(const struct token_range *range, const struct core_event *scan
 
 void range_push(struct range_stack *stack, struct token_range range)
 {
-    if (stack->count == stack->capacity) {
-        stack->capacity = max_size(2 * stack->capacity, RANGE_PARTS);
-        stack->ranges = base_realloc(stack->ranges, stack->capacity * sizeof *stack->ranges);
-    }
+    ARRAY_RESERVE(stack->ranges, stack->count, stack->capacity, RANGE_PARTS);
     range.is_split = range.is_split && width_of(&range) >= RANGE_PARTS;
     stack->ranges[stack->count++] = range;
 }

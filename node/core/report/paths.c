@@ -89,11 +89,7 @@ static void resolve_record(struct paths *paths, const char *directory,
 
 static void queue_directory(struct paths *paths, char *path)
 {
-    if (paths->count == paths->capacity) {
-        paths->capacity = paths->capacity ? 2 * paths->capacity : 64;
-        paths->directories =
-            base_realloc(paths->directories, paths->capacity * sizeof *paths->directories);
-    }
+    ARRAY_RESERVE(paths->directories, paths->count, paths->capacity, 64);
     paths->directories[paths->count++] = path;
 }
 

@@ -55,10 +55,7 @@ void actions_free(struct actions *actions)
 static struct batch_write *batch_add(struct batch *batch, enum toystore_space space,
                                      struct slice key)
 {
-    if (batch->count == batch->capacity) {
-        batch->capacity = batch->capacity ? batch->capacity * 2 : 6;
-        batch->writes = base_realloc(batch->writes, batch->capacity * sizeof *batch->writes);
-    }
+    ARRAY_RESERVE(batch->writes, batch->count, batch->capacity, 6);
     struct batch_write *write = &batch->writes[batch->count++];
     *write = (struct batch_write){.space = space, .key = blob_copy(key)};
     return write;

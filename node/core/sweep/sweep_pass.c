@@ -119,10 +119,7 @@ static void take_key(struct core *core, struct slice key)
     if (!read_piece(key, &piece) || (!sweep->repairs && !sweeping(sweep, &piece.op.session)) ||
         !is_first(core, key))
         return;
-    if (sweep->count == sweep->capacity) {
-        sweep->capacity = sweep->capacity ? sweep->capacity * 2 : 256;
-        sweep->pieces = base_realloc(sweep->pieces, sweep->capacity * sizeof *sweep->pieces);
-    }
+    ARRAY_RESERVE(sweep->pieces, sweep->count, sweep->capacity, 256);
     sweep->pieces[sweep->count++] = piece;
 }
 

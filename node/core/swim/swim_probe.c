@@ -29,10 +29,7 @@ void swim_awareness(struct core *core, int change)
 static void add_to_order(struct core *core, node_id id)
 {
     struct swim *swim = core->swim;
-    if (swim->order_count == swim->order_capacity) {
-        swim->order_capacity = max_u64(16, swim->order_capacity * 2);
-        swim->order = base_realloc(swim->order, swim->order_capacity * sizeof *swim->order);
-    }
+    ARRAY_RESERVE(swim->order, swim->order_count, swim->order_capacity, 16);
     size_t at = (size_t)prng_below(&core->prng, swim->order_count + 1);
     swim->order[swim->order_count++] = swim->order[at];
     swim->order[at] = id;

@@ -171,10 +171,7 @@ void update_set(struct index_update *update, struct slice key, const struct plac
         put_location(&update->rows, key, after);
     count_out(update->packs, before);
     count_in(update->packs, after);
-    if (update->count == update->capacity) {
-        update->capacity = max_size(4, 2 * update->capacity);
-        update->steps = base_realloc(update->steps, update->capacity * sizeof *update->steps);
-    }
+    ARRAY_RESERVE(update->steps, update->count, update->capacity, 4);
     update->steps[update->count++] =
         (struct index_step){*before, *after, pack_span(key.size, before->size)};
     free(map_get(&update->latest, key));

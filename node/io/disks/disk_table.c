@@ -124,10 +124,7 @@ struct pack *pack_insert(struct disk *disk, uint32_t number, enum pack_state sta
     pack->disk = disk;
     pack->number = number;
     list_init(&pack->waiting);
-    if (disk->pack_count == disk->pack_capacity) {
-        disk->pack_capacity = max_size(16, 2 * disk->pack_capacity);
-        disk->table = base_realloc(disk->table, disk->pack_capacity * sizeof(struct pack *));
-    }
+    ARRAY_RESERVE(disk->table, disk->pack_count, disk->pack_capacity, 16);
     memmove(disk->table + at + 1, disk->table + at,
             (disk->pack_count++ - at) * sizeof(struct pack *));
     disk->table[at] = pack;

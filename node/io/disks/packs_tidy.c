@@ -56,10 +56,7 @@ void pack_free_range(struct pack *pack, struct pack_range range)
         pack_want_sweep(pack);
         return;
     }
-    if (pack->freed_count == pack->freed_capacity) {
-        pack->freed_capacity = max_size(4, 2 * pack->freed_capacity);
-        pack->freed = base_realloc(pack->freed, pack->freed_capacity * sizeof *pack->freed);
-    }
+    ARRAY_RESERVE(pack->freed, pack->freed_count, pack->freed_capacity, 4);
     pack->freed[pack->freed_count++] = (struct freed_range){range, packs->generation};
     if (pack->freed_count == 1)
         pack_want_tidy(pack);

@@ -216,10 +216,7 @@ static void watch(struct tcp_conn *conn, int events)
 
 static void add_piece(struct pieces *pieces, struct piece piece)
 {
-    if (pieces->count == pieces->capacity) {
-        pieces->capacity = max_size(8, 2 * pieces->capacity);
-        pieces->items = base_realloc(pieces->items, pieces->capacity * sizeof *pieces->items);
-    }
+    ARRAY_RESERVE(pieces->items, pieces->count, pieces->capacity, 8);
     pieces->items[pieces->count++] = piece;
 }
 

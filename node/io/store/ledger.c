@@ -96,10 +96,7 @@ const struct batch_write *ledger_find_pending(struct ledger *ledger, enum toysto
 
 static void add_write(struct ledger *ledger, struct ledger_group *group, struct batch_write *write)
 {
-    if (group->write_count == group->write_capacity) {
-        group->write_capacity = group->write_capacity ? 2 * group->write_capacity : 16;
-        group->writes = base_realloc(group->writes, group->write_capacity * sizeof *group->writes);
-    }
+    ARRAY_RESERVE(group->writes, group->write_count, group->write_capacity, 16);
     struct slice key = blob_slice(write->key), value = blob_slice(write->value);
     group->writes[group->write_count++] =
         (struct toystore_write){.space = write->space,
@@ -135,11 +132,7 @@ static struct ledger_group *group_to_add(struct ledger *ledger, bool is_alone)
 
 static void group_add_batch(struct ledger_group *group, struct batch *batch)
 {
-    if (group->batch_count == group->batch_capacity) {
-        group->batch_capacity = max_size(2, 2 * group->batch_capacity);
-        group->batches =
-            base_realloc(group->batches, group->batch_capacity * sizeof *group->batches);
-    }
+    ARRAY_RESERVE(group->batches, group->batch_count, group->batch_capacity, 2);
     ledger_body_changes(group, batch);
     group->batches[group->batch_count++] = *batch;
     *batch = (struct batch){0};

@@ -320,11 +320,7 @@ void ledger_body_refused(struct ledger *ledger, const struct body_change *change
 
 static void add_change(struct ledger_group *group, struct body_change change)
 {
-    if (group->change_count == group->change_capacity) {
-        group->change_capacity = max_size(16, 2 * group->change_capacity);
-        group->changes =
-            base_realloc(group->changes, group->change_capacity * sizeof *group->changes);
-    }
+    ARRAY_RESERVE(group->changes, group->change_count, group->change_capacity, 16);
     group->changes[group->change_count++] = change;
 }
 

@@ -17,10 +17,7 @@
 
 void numbers_add(struct numbers *numbers, uint64_t number)
 {
-    if (numbers->count == numbers->capacity) {
-        numbers->capacity = numbers->capacity ? 2 * numbers->capacity : 64;
-        numbers->items = base_realloc(numbers->items, numbers->capacity * sizeof(uint64_t));
-    }
+    ARRAY_RESERVE(numbers->items, numbers->count, numbers->capacity, 64);
     numbers->items[numbers->count++] = number;
 }
 
