@@ -3,6 +3,7 @@
  *
  * Enters from any program; leaves to the node's thread by driver_post. */
 #include "base/quote.h"
+#include "base/clock.h"
 #include "node_degraded.h"
 #include "hold_file.h"
 #include "node_facts.h"
@@ -460,16 +461,12 @@ void toystore_cancel(struct toystore *node, uint64_t timer)
 
 uint64_t toystore_now_ns(void)
 {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
+    return clock_ns(CLOCK_MONOTONIC);
 }
 
 int64_t toystore_wall_ns(void)
 {
-    struct timespec t;
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
+    return (int64_t)clock_ns(CLOCK_REALTIME);
 }
 
 /* ---- members and reports ---- */

@@ -4,9 +4,9 @@
 #include "memory_trim.h"
 
 #include "base/base.h"
+#include "base/clock.h"
 
 #include <malloc.h>
-#include <time.h>
 
 enum {
     PAUSE_MIN_US = 10000000, /* pages that are needed again cost one fault in this time */
@@ -15,9 +15,7 @@ enum {
 
 static uint64_t clock_us(clockid_t clock)
 {
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    return clock_ns(clock) / 1000;
 }
 
 void memory_trim_if_due(void)

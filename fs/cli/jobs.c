@@ -2,6 +2,7 @@
  * not even SIGKILL ends a call into a hanging mount. */
 #include "cli/jobs.h"
 
+#include "base/clock.h"
 #include "cli/local_call.h"
 #include "cli/watch.h"
 #include "client/client.h"
@@ -122,11 +123,11 @@ static void serve_children(struct runner *runner, int wait_ms)
 void jobs_run(struct jobs *jobs, unsigned timeout_ms)
 {
     struct runner runner = {0};
-    uint64_t end_ms = watch_now_ms() + timeout_ms, now_ms;
+    uint64_t end_ms = monotonic_ms() + timeout_ms, now_ms;
     size_t next = 0;
     signal(SIGCHLD, SIG_DFL); /* or the exit statuses would be lost */
     fflush(stdout);
-    while ((next < jobs->count || runner.count > 0) && (now_ms = watch_now_ms()) < end_ms) {
+    while ((next < jobs->count || runner.count > 0) && (now_ms = monotonic_ms()) < end_ms) {
         bool may_start = next < jobs->count && runner.count < RUNNING_MAX;
         int error = may_start ? child_start(&runner, &jobs->items[next]) : -EAGAIN;
         if (error == 0)

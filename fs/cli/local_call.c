@@ -7,6 +7,7 @@
  * delay a program that reads the command's output. */
 #include "cli/local_call.h"
 
+#include "base/clock.h"
 #include "cli/watch.h"
 
 #include <fcntl.h>
@@ -134,11 +135,11 @@ static int child_start(local_call_fn *function, const char *path, struct child *
 /* Reads the child's reply. Returns false if the child has not ended within `timeout_ms`. */
 static bool child_wait(struct child *child, unsigned timeout_ms)
 {
-    uint64_t end_ms = watch_now_ms() + timeout_ms;
+    uint64_t end_ms = monotonic_ms() + timeout_ms;
     for (;;) {
         char piece[4096];
         struct pollfd readable = {.fd = child->pipe_fd, .events = POLLIN};
-        int ready = poll(&readable, 1, (int)(end_ms - min_u64(watch_now_ms(), end_ms)));
+        int ready = poll(&readable, 1, (int)(end_ms - min_u64(monotonic_ms(), end_ms)));
         if (ready == 0)
             return false;
         ssize_t size = ready > 0 ? read(child->pipe_fd, piece, sizeof piece) : -1;

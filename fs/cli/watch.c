@@ -1,6 +1,7 @@
 /* watch: see watch.h. */
 #include "watch.h"
 
+#include "base/clock.h"
 #include "base/output.h"
 #include "base/quote.h"
 #include "client/waiting.h"
@@ -20,13 +21,6 @@ enum {
     PAUSE_MAX_S = 60,
     PAUSE_SHARE = 30
 };
-
-uint64_t watch_now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static void add(char out[TEXT_MAX], const char *line)
 {

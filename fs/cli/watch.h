@@ -22,6 +22,5 @@ struct watch {
  * minute. */
 void watch_show(struct watch *watch, const struct health *health);
 void watch_end(struct watch *watch);
-uint64_t watch_now_ms(void); /* monotonic */
 
 #endif

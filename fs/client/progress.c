@@ -1,9 +1,10 @@
 /* A progress bar; see progress.h. */
 #include "client/progress.h"
 
+#include "base/clock.h"
+
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { WIDTH = 30, REDRAW_MS = 200 };
@@ -36,9 +37,7 @@ static void draw(const struct progress *progress, const char *end)
 
 void progress_update(struct progress *progress)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    uint64_t now_ms = monotonic_ms();
     if (now_ms - progress->drawn_ms < REDRAW_MS || !progress_is_shown())
         return;
     draw(progress, "  ");

@@ -2,6 +2,7 @@
  * the store face, matches the replies, and runs timers. */
 #include "client/remote_priv.h"
 
+#include "base/clock.h"
 #include "client/dial.h"
 #include "client/results.h"
 #include "client/waiting.h"
@@ -15,7 +16,6 @@
 #include <stdlib.h>
 #include <sys/random.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -48,9 +48,7 @@ const char *remote_error(const struct remote *remote)
 static uint64_t now_ns(void *arg)
 {
     (void)arg;
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
+    return clock_ns(CLOCK_MONOTONIC);
 }
 
 static int64_t wall_ns(void *arg)

@@ -7,7 +7,7 @@
  * cluster with an older node has no lifecycle rules. */
 #include "client/remote_priv.h"
 
-#include <time.h>
+#include "base/clock.h"
 
 #define NS_PER_S INT64_C(1000000000)
 /* How often the cluster's time is read again. It is well within the range of a recorded clock
@@ -16,36 +16,29 @@
 #define PROMPT_REPLY_NS NS_PER_S
 #define TIME_MAX_US     UINT64_C(9000000000000000) /* the year 2255; sums cannot overflow */
 
-static int64_t read_ns(clockid_t clock)
-{
-    struct timespec t;
-    clock_gettime(clock, &t);
-    return (int64_t)t.tv_sec * NS_PER_S + t.tv_nsec;
-}
-
 int64_t remote_clock_wall_ns(const struct remote_clock *clock)
 {
-    int64_t own_ns = read_ns(CLOCK_REALTIME);
-    int64_t cluster_ns = clock->is_known ? clock->boot_ns + read_ns(CLOCK_BOOTTIME) : 0;
+    int64_t own_ns = (int64_t)clock_ns(CLOCK_REALTIME);
+    int64_t cluster_ns = clock->is_known ? clock->boot_ns + (int64_t)clock_ns(CLOCK_BOOTTIME) : 0;
     return own_ns > cluster_ns ? own_ns : cluster_ns;
 }
 
 bool remote_clock_is_stale(const struct remote_clock *clock)
 {
     return clock->is_known && !clock->is_asking &&
-           read_ns(CLOCK_BOOTTIME) - clock->asked_ns >= REFRESH_NS;
+           (int64_t)clock_ns(CLOCK_BOOTTIME) - clock->asked_ns >= REFRESH_NS;
 }
 
 void remote_clock_on_request(struct remote_clock *clock)
 {
     clock->is_asking = true;
-    clock->asked_ns = read_ns(CLOCK_BOOTTIME);
+    clock->asked_ns = (int64_t)clock_ns(CLOCK_BOOTTIME);
 }
 
 void remote_clock_on_reply(struct remote_clock *clock, const struct frame *frame)
 {
     struct hello_clock_reply reply;
-    int64_t now_ns = read_ns(CLOCK_BOOTTIME);
+    int64_t now_ns = (int64_t)clock_ns(CLOCK_BOOTTIME);
     clock->is_asking = false;
     if (frame->failed || !hello_clock_reply_decode(frame->result, &reply) ||
         reply.cluster_us == 0 || reply.cluster_us > TIME_MAX_US)

@@ -1,6 +1,7 @@
 /* waiting: see waiting.h. A command has one thread, and one wait at a time. */
 #include "client/waiting.h"
 
+#include "base/clock.h"
 #include "base/quote.h"
 
 #include <ctype.h>
@@ -24,13 +25,6 @@ static struct {
     uint64_t silent_ms;      /* spent on the connection since its last useful reply */
     unsigned lines;
 } waiting;
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* Skips the digits at `at` if they begin a word; those in a name such as "node2" stay. */
 static const char *skip_number(const char *line, const char *at)
@@ -58,14 +52,14 @@ static void say(const char *line)
     fprintf(stderr, "%stoystore: waiting for %s\n", isatty(STDERR_FILENO) ? "\r\033[K" : "",
             quote_text(line));
     snprintf(waiting.said, sizeof waiting.said, "%s", line);
-    waiting.quiet_since_ms = now_ms();
+    waiting.quiet_since_ms = monotonic_ms();
     waiting.lines++;
 }
 
 static void say_goal_if_due(void)
 {
     char line[LINE_SIZE];
-    uint64_t quiet_ms = now_ms() - waiting.quiet_since_ms;
+    uint64_t quiet_ms = monotonic_ms() - waiting.quiet_since_ms;
     if (waiting.goal[0] == '\0' || quiet_ms < WAITING_QUIET_MS)
         return;
     snprintf(line, sizeof line, "%s%s%s", waiting.goal, waiting.cause[0] != '\0' ? ": " : "",
@@ -78,8 +72,8 @@ static void say_goal_if_due(void)
 void waiting_for(const char *format, ...)
 {
     va_list args;
-    if (waiting.goal[0] == '\0' && now_ms() - waiting.ended_ms > SERIES_GAP_MS)
-        waiting.quiet_since_ms = now_ms() - waiting.silent_ms;
+    if (waiting.goal[0] == '\0' && monotonic_ms() - waiting.ended_ms > SERIES_GAP_MS)
+        waiting.quiet_since_ms = monotonic_ms() - waiting.silent_ms;
     va_start(args, format);
     vsnprintf(waiting.goal, sizeof waiting.goal, format, args);
     va_end(args);
@@ -94,14 +88,14 @@ void waiting_because(const char *cause)
 void waiting_end(void)
 {
     if (waiting.goal[0] != '\0')
-        waiting.ended_ms = now_ms();
+        waiting.ended_ms = monotonic_ms();
     waiting.goal[0] = '\0';
 }
 
 void waiting_sleep(unsigned ms)
 {
-    uint64_t end_ms = now_ms() + ms;
-    for (uint64_t at_ms = now_ms(); at_ms < end_ms; at_ms = now_ms()) {
+    uint64_t end_ms = monotonic_ms() + ms;
+    for (uint64_t at_ms = monotonic_ms(); at_ms < end_ms; at_ms = monotonic_ms()) {
         say_goal_if_due();
         long step_ms = (long)min_u64(end_ms - at_ms, WAITING_TICK_MS);
         nanosleep(&(struct timespec){.tv_nsec = step_ms * 1000000}, NULL);
@@ -133,6 +127,6 @@ void waiting_on_reply(void)
 uint64_t stall_ms(struct stall *stall, uint64_t mark)
 {
     if (stall->since_ms == 0 || mark != stall->mark)
-        *stall = (struct stall){mark, now_ms()};
-    return now_ms() - stall->since_ms;
+        *stall = (struct stall){mark, monotonic_ms()};
+    return monotonic_ms() - stall->since_ms;
 }

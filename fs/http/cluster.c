@@ -5,6 +5,7 @@
  * all, and refreshes repeat in the background until one is quick again, or nothing scrapes. */
 #include "http/cluster.h"
 
+#include "base/clock.h"
 #include "base/quote.h"
 #include "rules/key.h"
 #include "fs/core/store/backend_node.h"
@@ -44,11 +45,6 @@ struct cluster_cache {
     uint64_t scraped_ms, background_timer;
 };
 
-static uint64_t now_ms(void)
-{
-    return toystore_now_ns() / 1000000;
-}
-
 struct cluster_cache *cluster_cache_new(struct toystore **node)
 {
     struct cluster_cache *cache = base_alloc(sizeof *cache);
@@ -71,7 +67,7 @@ void cluster_cache_free(struct cluster_cache *cache)
 static struct cluster_view current_view(const struct cluster_cache *cache)
 {
     static const struct verdict_records unknown;
-    uint64_t now = now_ms(), age_ms = now - cache->verdict_ms;
+    uint64_t now = monotonic_ms(), age_ms = now - cache->verdict_ms;
     return (struct cluster_view){.verdict = age_ms <= CURRENT_MS ? cache->verdict.report : NULL,
                                  .age_s = (double)age_ms / 1000,
                                  .records = now - cache->records_ms <= CURRENT_MS ? &cache->records
@@ -129,14 +125,14 @@ static void refresh_end_step(struct cluster_cache *cache)
     report_free(cache->evidence);
     cache->evidence = NULL;
     cache->verdict_ms = cache->began_ms;
-    cache->was_slow = now_ms() - cache->began_ms > GRACE_MS;
+    cache->was_slow = monotonic_ms() - cache->began_ms > GRACE_MS;
     LIST_ITEMS (struct waiter, waiter, &cache->waiters, link)
         if (waiter->since_ms <= cache->began_ms)
             waiter_end(waiter);
     if (!list_empty(&cache->waiters))
         refresh_start(cache);
     else if (cache->was_slow && cache->background_timer == 0 && cache->scraped_ms != 0 &&
-             now_ms() - cache->scraped_ms < BACKGROUND_MS)
+             monotonic_ms() - cache->scraped_ms < BACKGROUND_MS)
         cache->background_timer =
             toystore_after(*cache->node, BACKGROUND_PAUSE_MS, background_on_timer, cache);
 }
@@ -163,7 +159,7 @@ static void refresh_start(struct cluster_cache *cache)
                                    .key = slice_to_public(slice_str(KEY_CLUSTER_REPORT))};
     if (cache->open_steps > 0)
         return;
-    cache->began_ms = now_ms();
+    cache->began_ms = monotonic_ms();
     cache->open_steps = 1;
     cache->open_steps += verdict_records_read(&cache->records, backend_node(cache->node),
                                               RECORDS_DEADLINE_MS, refresh_on_records, cache);
@@ -184,7 +180,7 @@ static uint64_t reuse_ms(const struct cluster_cache *cache)
 static void await_verdict(struct exchange *exchange, cluster_reply_fn *reply, bool is_scrape)
 {
     struct cluster_cache *cache = http_cluster_cache(exchange->http);
-    uint64_t now = now_ms(), since_ms = now - min_u64(reuse_ms(cache), now);
+    uint64_t now = monotonic_ms(), since_ms = now - min_u64(reuse_ms(cache), now);
     struct waiter *waiter = base_alloc(sizeof *waiter);
     *waiter =
         (struct waiter){.exchange = exchange, .reply = reply, .since_ms = since_ms, .cache = cache};
@@ -203,7 +199,7 @@ static void await_verdict(struct exchange *exchange, cluster_reply_fn *reply, bo
 
 void cluster_peek(struct exchange *exchange, cluster_reply_fn *reply)
 {
-    http_cluster_cache(exchange->http)->scraped_ms = now_ms();
+    http_cluster_cache(exchange->http)->scraped_ms = monotonic_ms();
     await_verdict(exchange, reply, true);
 }
 

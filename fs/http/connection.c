@@ -6,6 +6,7 @@
 #include "http/connection.h"
 
 #include "base/bulk.h"
+#include "base/clock.h"
 #include "http/escape.h"
 #include "http/headers.h"
 #include "node_offload.h"
@@ -306,7 +307,7 @@ static void lent_run(struct job *job)
     do
         MHD_run(transfer->daemon);
     while (needs_thread(transfer) && !transfer->is_suspended &&
-           workers_now_ms() - job->started_ms < THREAD_TURN_MS &&
+           monotonic_ms() - job->started_ms < THREAD_TURN_MS &&
            (wants_to_run(transfer) || poll(&events, 1, THREAD_WAIT_MS) > 0));
 }
 

@@ -1,6 +1,7 @@
 /* The beginning and the end of a run; see run.h. */
 #include "mirror/run.h"
 
+#include "base/clock.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "client/job_record.h"
@@ -10,7 +11,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 
 static struct {
@@ -84,9 +84,7 @@ uint32_t run_random_id(void)
 
 uint64_t run_now_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now); /* the lock also expires while the machine sleeps */
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return clock_ns(CLOCK_BOOTTIME) / 1000000; /* the lock also expires while the machine sleeps */
 }
 
 void run_until(const struct run *run, const bool *done)

@@ -2,6 +2,7 @@
  * that, and follows the rebalance to its end. */
 #include "cli/cmd/change_priv.h"
 
+#include "base/clock.h"
 #include "base/hash.h"
 #include "base/output.h"
 #include "cli/cli.h"
@@ -61,7 +62,7 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
                         const struct change_options *options, struct watch *watch,
                         enum toystore_status *ret_status, char **ret_message)
 {
-    uint64_t end = watch_now_ms() + FORCE_NO_WAIT_MS;
+    uint64_t end = monotonic_ms() + FORCE_NO_WAIT_MS;
     struct stall stall = {0};
     uint64_t work_mark = 0;
     unsigned limit_ms = WAITING_STALLED_MS;
@@ -71,7 +72,7 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
                            ret_message))
             return false;
         if (*ret_status != TOYSTORE_BUSY || !options->force ||
-            (options->no_wait && watch_now_ms() > end))
+            (options->no_wait && monotonic_ms() > end))
             return true;
         if (tries % WORK_POLLS == 0) {
             struct health health;

@@ -3,6 +3,7 @@
 #include "cli/cli.h"
 #include "client/change_log.h"
 
+#include "base/clock.h"
 #include "base/utc.h"
 #include "fs/core/store/internal_record.h"
 #include "vfs/trusted_clock.h"
@@ -10,7 +11,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -26,9 +26,7 @@ struct clock_command {
 /* The face's clock would hide that this machine is behind the cluster. */
 static int64_t own_wall_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return now.tv_sec * NS_PER_S + now.tv_nsec;
+    return (int64_t)clock_ns(CLOCK_REALTIME);
 }
 
 static void format_time(int64_t time_ns, char ret[UTC_TEXT_SIZE])

@@ -1,6 +1,7 @@
 /* Chooses the storage nodes that a repair visits, and waits briefly for dead ones. */
 #include "cli/cmd/repair_priv.h"
 
+#include "base/clock.h"
 #include "cli/cmd/repair.h"
 #include "cli/watch.h"
 
@@ -70,12 +71,12 @@ static struct member_info_list *wait_for_dead(struct remote *remote, const char 
                                               struct member_info_list *members,
                                               struct text_list departed)
 {
-    uint64_t end_ms = watch_now_ms() + REPAIR_RETURN_S * UINT64_C(1000);
+    uint64_t end_ms = monotonic_ms() + REPAIR_RETURN_S * UINT64_C(1000);
     const char *dead = find_dead(members, departed);
     if (dead != NULL)
         fprintf(stderr, "toystore: %s does not answer; waiting up to %d s\n", dead,
                 REPAIR_RETURN_S);
-    while (members != NULL && find_dead(members, departed) != NULL && watch_now_ms() < end_ms) {
+    while (members != NULL && find_dead(members, departed) != NULL && monotonic_ms() < end_ms) {
         waiting_sleep(POLL_MS);
         report_free(members);
         members = read_members(remote, node);

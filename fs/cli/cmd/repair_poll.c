@@ -2,6 +2,7 @@
  * and collects what it could not repair. */
 #include "cli/cmd/repair_priv.h"
 
+#include "base/clock.h"
 #include "base/hash.h"
 #include "base/quote.h"
 #include "cli/watch.h"
@@ -113,11 +114,11 @@ static bool has_recorded_losses(struct site *site, bool still)
 /* Finds out, at most every HEALTH_MS, whether some node cannot store. */
 static void look_for_obstacles(struct round *round)
 {
-    if (watch_now_ms() < round->health_asked_ms + HEALTH_MS)
+    if (monotonic_ms() < round->health_asked_ms + HEALTH_MS)
         return;
     health_free(&round->health);
     health_ask(round->remote, &round->health);
-    round->health_asked_ms = watch_now_ms();
+    round->health_asked_ms = monotonic_ms();
 }
 
 /* Returns for how long the node has not advanced. A slow scrub always runs in the background, so

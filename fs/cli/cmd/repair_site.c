@@ -1,6 +1,7 @@
 /* The repair's connection to one storage node: its requests, and its return after a restart. */
 #include "cli/cmd/repair_priv.h"
 
+#include "base/clock.h"
 #include "cli/watch.h"
 
 #include <stdio.h>
@@ -77,7 +78,7 @@ void repair_site_begin(struct round *round, struct site *site)
 static bool site_reconnect(struct site *site, const char *name)
 {
     char why[ERROR_SIZE];
-    uint64_t end_ms = watch_now_ms() + WAITING_BLOCKED_MS;
+    uint64_t end_ms = monotonic_ms() + WAITING_BLOCKED_MS;
     waiting_for("%s to return and continue its repair", name);
     do {
         if (site->remote != NULL)
@@ -87,7 +88,7 @@ static bool site_reconnect(struct site *site, const char *name)
         site->remote = remote_open(site->address, why, sizeof why);
         if (site->remote != NULL && site_try(site, ROUND_POLL, why))
             return true;
-    } while (watch_now_ms() < end_ms);
+    } while (monotonic_ms() < end_ms);
     return false;
 }
 

@@ -2,6 +2,7 @@
  * a fitting role, and removes the old one. With --force, the removal comes first if the ring cannot
  * admit the new node otherwise. */
 #include "base/output.h"
+#include "base/clock.h"
 #include "cli/cli.h"
 #include "client/health.h"
 #include "client/waiting.h"
@@ -203,7 +204,7 @@ static uint64_t follow_other_rebalance(struct remote *remote, const char *newcom
 static int wait_for(struct remote *remote, const char *node, const char *member,
                     const char *newcomer, const struct change_options *options, bool *ret_removed)
 {
-    uint64_t end = watch_now_ms() + (uint64_t)options->wait_s * 1000;
+    uint64_t end = monotonic_ms() + (uint64_t)options->wait_s * 1000;
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     struct stall stall = {0};
     uint64_t stalled_ms = 0;
@@ -215,7 +216,7 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
             status = change_lost_node(node, remote);
             break;
         }
-        if (options->wait ? watch_now_ms() >= end : stalled_ms >= JOIN_S * 1000ULL) {
+        if (options->wait ? monotonic_ms() >= end : stalled_ms >= JOIN_S * 1000ULL) {
             say_not_joined(remote, newcomer, needs_force);
             status = EXIT_NO;
             break;

@@ -8,6 +8,7 @@
 #include "cli/render.h"
 #include "cli/watch.h"
 #include "client/waiting.h"
+#include "base/clock.h"
 #include "base/utf8.h"
 
 #include <jansson.h>
@@ -105,7 +106,7 @@ static void print_tolerance(const struct tolerance_info *tolerance)
 static bool reconnect(struct cli *cli, uint64_t end_ms)
 {
     char error[400];
-    if (watch_now_ms() + POLL_MS >= end_ms)
+    if (monotonic_ms() + POLL_MS >= end_ms)
         return false;
     waiting_sleep(POLL_MS);
     struct remote *remote = client_connect(&cli->client, error, sizeof error);
@@ -124,7 +125,7 @@ static bool reconnect(struct cli *cli, uint64_t end_ms)
 int run_status(struct cli *cli)
 {
     const struct change_options *options = &cli->change;
-    uint64_t end_ms = watch_now_ms() + (options->wait ? remote_left_ms() : 0);
+    uint64_t end_ms = monotonic_ms() + (options->wait ? remote_left_ms() : 0);
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     bool follows = watch.terminal && !cli->json && !options->wait && !options->no_wait;
     bool is_printed = false;
@@ -135,7 +136,7 @@ int run_status(struct cli *cli)
         health_ask(cli->client.remote, &health);
         if (health.status == NULL && reconnect(cli, end_ms))
             continue;
-        bool waits = options->wait && health.verdict.may_recover && watch_now_ms() < end_ms;
+        bool waits = options->wait && health.verdict.may_recover && monotonic_ms() < end_ms;
         if (!waits && !(follows && health.verdict.moves))
             break;
         if (follows && !is_printed && health.verdict.report != NULL) {

@@ -14,6 +14,7 @@
 #include "mount/caller.h"
 #include "mount/proc.h"
 
+#include "base/clock.h"
 #include "base/map.h"
 
 #include <dirent.h>
@@ -82,13 +83,6 @@ struct watch_scan {
     uint64_t paid_until_ns;    /* the full scans so far fit into HURRIED_COST by this time */
     bool ending;
 };
-
-static uint64_t clock_ns(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 static int64_t wall_ns(void)
 {

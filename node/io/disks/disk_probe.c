@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/quote.h"
+#include "base/clock.h"
 #include "io/disks/disk_check.h"
 #include "io/disks/packs.h"
 
@@ -58,7 +59,7 @@ void disk_release(struct disk *disk, enum disk_health at_best)
     if (!was_online)
         return;
     shared_fd_unref(disk, &disk->dir);
-    disk->absent_since_ms = workers_now_ms();
+    disk->absent_since_ms = monotonic_ms();
     disk->scrub.asked = false;
     lane_cancel(disk->lanes[LANE_READ]);
     lane_cancel(disk->lanes[LANE_WRITE]);

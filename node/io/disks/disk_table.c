@@ -4,6 +4,8 @@
 
 #include "io/disks/packs.h"
 
+#include "base/clock.h"
+
 enum { READ_THREADS = 4, DISK_RESERVE_MAX = 64 << 20 };
 
 struct disk *disk_add(struct packs *packs, uint32_t number, const char *path)
@@ -16,7 +18,7 @@ struct disk *disk_add(struct packs *packs, uint32_t number, const char *path)
     disk->number = number;
     disk->path = base_string(slice_str(path));
     disk->next_pack = 1;
-    disk->absent_since_ms = workers_now_ms();
+    disk->absent_since_ms = monotonic_ms();
     for (size_t i = 0; i < DISK_LANES; i++)
         disk->lanes[i] = lane_new_bulk(packs->host.workers, i == LANE_READ ? READ_THREADS : 1);
     list_init(&disk->reads);
@@ -60,7 +62,7 @@ enum disk_state disk_state(const struct disk *disk)
     if (draining || (!disk_is_configured(disk) && disk->number != DATA_DISK))
         return DISK_FAILED;
     uint64_t patience_ms = (uint64_t)GIVE_UP_PROBES * disk->packs->probe_interval_ms;
-    return workers_now_ms() - disk->absent_since_ms < patience_ms ? DISK_ABSENT : DISK_FAILED;
+    return monotonic_ms() - disk->absent_since_ms < patience_ms ? DISK_ABSENT : DISK_FAILED;
 }
 
 bool disk_is_dropped(const struct disk *disk)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "io/recovery/quarantine.h"
 
 enum { START_WAIT_MS = 10000, FLUSH_WAIT_MS = 60000, FLUSH_STUCK_MS = 5000 };
@@ -265,7 +266,7 @@ static void look_for_quarantine(struct packs *packs)
 void packs_tick(struct bodies *bodies, int64_t wall_s)
 {
     struct packs *packs = packs_of(bodies);
-    uint64_t now_ms = workers_now_ms(), elapsed_ms = now_ms - packs->ticked_ms;
+    uint64_t now_ms = monotonic_ms(), elapsed_ms = now_ms - packs->ticked_ms;
     packs->ticked_ms = now_ms;
     packs->wall_s = wall_s;
     if (packs->state != PACKS_ACTIVE)
@@ -323,18 +324,18 @@ static bool is_flushing(const struct disk *disk)
 
 static void flush_serial(struct disk *disk)
 {
-    uint64_t deadline_ms = workers_now_ms() + FLUSH_STUCK_MS;
+    uint64_t deadline_ms = monotonic_ms() + FLUSH_STUCK_MS;
     do {
         disk->serial.next_sync_ms = 0;
         serial_advance(disk);
     } while (disk_runs(disk, WORK_SERIAL) && workers_wait(disk->packs->host.workers, deadline_ms) &&
-             workers_now_ms() < deadline_ms);
+             monotonic_ms() < deadline_ms);
 }
 
 void packs_flush(struct bodies *bodies)
 {
     struct packs *packs = packs_of(bodies);
-    uint64_t deadline_ms = workers_now_ms() + FLUSH_WAIT_MS;
+    uint64_t deadline_ms = monotonic_ms() + FLUSH_WAIT_MS;
     for (size_t i = 0; i < packs->disk_count; i++)
         if (packs->disks[i]->open != NULL) {
             pack_seal(packs->disks[i]->open);
@@ -342,8 +343,8 @@ void packs_flush(struct bodies *bodies)
         }
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
-        while (is_flushing(disk) && workers_now_ms() < deadline_ms)
-            workers_wait(packs->host.workers, workers_now_ms() + STALLED_MS);
+        while (is_flushing(disk) && monotonic_ms() < deadline_ms)
+            workers_wait(packs->host.workers, monotonic_ms() + STALLED_MS);
         if (is_flushing(disk))
             disk_fail(disk, HEALTH_READ_ONLY, "it does not respond", 0);
         flush_serial(disk);
@@ -468,7 +469,7 @@ static bool is_searching(const struct disk *disk)
 
 static void find_disks(struct packs *packs)
 {
-    uint64_t deadline_ms = workers_now_ms() + START_WAIT_MS;
+    uint64_t deadline_ms = monotonic_ms() + START_WAIT_MS;
     for (size_t i = 0; i < packs->disk_count; i++)
         disk_probe(packs->disks[i]);
     while (any_disk(packs, is_probing) && workers_wait(packs->host.workers, deadline_ms))
@@ -492,7 +493,7 @@ static void search_packs(struct packs *packs)
     packs->state = PACKS_REPAIRING;
     advance_all(packs);
     while (any_disk(packs, is_searching) &&
-           workers_wait(packs->host.workers, workers_now_ms() + HUNG_SYNC_MS))
+           workers_wait(packs->host.workers, monotonic_ms() + HUNG_SYNC_MS))
         continue;
 }
 
@@ -511,7 +512,7 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     snprintf(packs->label.cluster, sizeof packs->label.cluster, "%s", options->cluster);
     snprintf(packs->label.node, sizeof packs->label.node, "%s", options->node);
     packs->probe_interval_ms = options->probe_interval_ms;
-    packs->opened_ms = packs->ticked_ms = workers_now_ms();
+    packs->opened_ms = packs->ticked_ms = monotonic_ms();
     packs->wall_s = time(NULL);
     packs->generation = 1;
     packs->was_repaired = options->repaired;

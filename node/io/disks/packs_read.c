@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/bulk.h"
+#include "base/clock.h"
 #include "io/disks/packs.h"
 
 enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20, CACHED_PAUSE_MS = 10000 };
@@ -126,7 +127,7 @@ static void read_on_done(struct job *job)
 
 static bool load_cached(struct request *request, struct disk *disk)
 {
-    uint64_t began_ms = workers_now_ms();
+    uint64_t began_ms = monotonic_ms();
     if (!disk_is_online(disk) || !disk->can_read_cached || began_ms < disk->cached_reads_from_ms ||
         request->place.state != PLACE_GOOD || lane_stuck_ms(disk->lanes[LANE_READ]) > STALLED_MS)
         return false;
@@ -140,7 +141,7 @@ static bool load_cached(struct request *request, struct disk *disk)
     if (status < 0)
         blob_unref(&request->body);
     /* A miss may start read-ahead, which waits while the device's queue is full. */
-    if (workers_now_ms() - began_ms > INLINE_SLOW_MS)
+    if (monotonic_ms() - began_ms > INLINE_SLOW_MS)
         disk->cached_reads_from_ms = began_ms + CACHED_PAUSE_MS;
     return request->body != NULL;
 }

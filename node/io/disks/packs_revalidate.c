@@ -15,6 +15,8 @@
 
 #include "io/disks/packs.h"
 
+#include "base/clock.h"
+
 enum {
     PATROL_PACKS = 256,
     FULL_BYTES = 1 << 30, /* after an upgrade, the newest packs are read and the others skimmed */
@@ -46,7 +48,7 @@ void pack_doubt(struct pack *pack, enum pack_doubt doubt)
     if (pack->revalidation.state == REVALIDATION_READING)
         pack->revalidation.state = REVALIDATION_WAITING;
     if (pack->doubt == DOUBT_NONE)
-        pack->revalidation.since_ms = workers_now_ms();
+        pack->revalidation.since_ms = monotonic_ms();
     if (!is_news)
         return;
     pack->doubt = doubt;
@@ -269,7 +271,7 @@ static bool revalidation_is_due(const struct pack *pack)
 {
     return pack->doubt != DOUBT_EDITED || pack->revalidation.state != REVALIDATION_WAITING ||
            pack->disk->scrub.asked ||
-           workers_now_ms() - pack->revalidation.since_ms >= EDIT_PATIENCE_MS;
+           monotonic_ms() - pack->revalidation.since_ms >= EDIT_PATIENCE_MS;
 }
 
 static void revalidation_step(struct pack *pack)

@@ -7,6 +7,8 @@
  * any pass reads for a quarter of the time, unless it is behind its schedule. */
 #include "io/disks/packs.h"
 
+#include "base/clock.h"
+
 enum {
     DAY_S = 24 * 3600,
     PERIOD_S = 30 * DAY_S,
@@ -62,8 +64,7 @@ static bool pass_is_due(const struct disk *disk)
     const struct packs *packs = disk->packs;
     int64_t age_s = packs->wall_s - disk->scrub.started_s;
     return disk->bodies > 0 && (age_s >= PERIOD_S || age_s < -DAY_S) &&
-           workers_now_ms() - packs->opened_ms >=
-               (uint64_t)GIVE_UP_PROBES * packs->probe_interval_ms;
+           monotonic_ms() - packs->opened_ms >= (uint64_t)GIVE_UP_PROBES * packs->probe_interval_ms;
 }
 
 /* Returns the rate that ends the pass in time, also if the node was off for some days. */
@@ -102,7 +103,7 @@ static bool may_read(const struct disk *disk)
 static void note_contention(struct disk *disk)
 {
     if (lane_jobs(disk->lanes[LANE_READ]) + lane_jobs(disk->lanes[LANE_WRITE]) > 0)
-        disk->scrub.contended_ms += max_u64(1, workers_now_ms() - disk->scrub.read_began_ms);
+        disk->scrub.contended_ms += max_u64(1, monotonic_ms() - disk->scrub.read_began_ms);
 }
 
 static void scrub_on_read(struct pack *pack, const struct inspection_result *result)
@@ -124,8 +125,8 @@ static void scrub_on_read(struct pack *pack, const struct inspection_result *res
         scrub->offset = pack_is_done ? 0 : result->next;
         if (pack_is_done && pack->state == PACK_STABLE)
             pack_want_sweep(pack);
-        if (workers_now_ms() - scrub->saved_ms >= SAVE_MS) {
-            scrub->saved_ms = workers_now_ms();
+        if (monotonic_ms() - scrub->saved_ms >= SAVE_MS) {
+            scrub->saved_ms = monotonic_ms();
             disk_save(disk);
         }
     }
@@ -149,7 +150,7 @@ void scrub_advance(struct disk *disk)
     uint32_t offset = pack->number == scrub->pack ? scrub->offset : 0;
     if (inspect_begin(pack, offset, false, scrub->pass, scrub_on_read) == 0) {
         disk_work_begin(disk, WORK_SCRUB);
-        scrub->read_began_ms = workers_now_ms();
+        scrub->read_began_ms = monotonic_ms();
     } else { /* the index is corrupt, which the node reports */
         disk->paused = true;
         scrub->asked = false;

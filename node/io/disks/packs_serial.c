@@ -14,6 +14,7 @@
 
 #include "io/disks/disk_check.h"
 #include "base/byte_order.h"
+#include "base/clock.h"
 #include "io/disks/packs.h"
 #include "io/store/stores.h"
 
@@ -162,7 +163,7 @@ static void serial_on_done(struct job *job)
     disk_work_end(disk, WORK_SERIAL);
     bool counts = !job->cancelled && write->dir == disk->dir;
     if (counts && write->status < 0) {
-        disk->serial.retry_ms = workers_now_ms() + SERIAL_SYNC_MS;
+        disk->serial.retry_ms = monotonic_ms() + SERIAL_SYNC_MS;
         disk_suspect(disk);
     } else if (counts) {
         disk->serial.written = write->serial;
@@ -178,7 +179,7 @@ static void serial_on_done(struct job *job)
 void serial_advance(struct disk *disk)
 {
     struct disk_serial *serial = &disk->serial;
-    uint64_t now_ms = workers_now_ms();
+    uint64_t now_ms = monotonic_ms();
     if (disk->packs->state != PACKS_ACTIVE || !disk_is_online(disk) ||
         disk_runs(disk, WORK_SERIAL) || now_ms < serial->retry_ms)
         return;

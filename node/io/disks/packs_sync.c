@@ -7,6 +7,8 @@
 
 #include "io/disks/packs.h"
 
+#include "base/clock.h"
+
 struct sync_job {
     struct job job;
     struct pack *pack;
@@ -229,7 +231,7 @@ static void sync_begin(struct pack *pack)
                               .upto = pack->written,
                               .is_new = pack->synced == 0};
     pack->jobs++;
-    pack->unsynced_since_ms = workers_now_ms();
+    pack->unsynced_since_ms = monotonic_ms();
     disk_work_begin(disk, WORK_SYNC);
     lane_submit(disk->lanes[LANE_SYNC], &sync->job, JOB_CLIENT);
 }
@@ -239,7 +241,7 @@ static bool sync_is_due(const struct pack *pack)
     return pack->state != PACK_UNVERIFIED && pack->written > pack->synced &&
            (!list_empty(&pack->waiting) || pack->synced < pack->flush_upto ||
             (pack->state == PACK_SEALED && pack->writes == 0) ||
-            workers_now_ms() - pack->unsynced_since_ms >= BODY_SYNC_MS);
+            monotonic_ms() - pack->unsynced_since_ms >= BODY_SYNC_MS);
 }
 
 /* Returns the disk's next pack to fsync, verify or mark as stable, or NULL if none is due. Packs

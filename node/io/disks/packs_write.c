@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/bulk.h"
+#include "base/clock.h"
 #include "io/disks/packs.h"
 
 #ifndef PACK_FILL_MAX /* tests/bench lowers it, to get the packs of a large node */
@@ -125,11 +126,11 @@ static int write_body(struct write_job *write)
 static void write_run(struct job *job)
 {
     struct write_job *write = container_of(job, struct write_job, job);
-    uint64_t began_ms = workers_now_ms();
+    uint64_t began_ms = monotonic_ms();
     write->status = write_body(write);
     if (error_is_lack_of_space(write->status) && !write->is_full)
         check_space(write); /* another program may have filled the disk meanwhile */
-    write->took_ms = workers_now_ms() - began_ms;
+    write->took_ms = monotonic_ms() - began_ms;
 }
 
 static void write_succeeded(struct write_job *write)
@@ -190,7 +191,7 @@ static void write_end(struct write_job *write)
     }
     if (write->status == 0) {
         if (pack->written == pack->synced)
-            pack->unsynced_since_ms = workers_now_ms();
+            pack->unsynced_since_ms = monotonic_ms();
         pack->written = range.offset + range.size;
     }
     if (!write->refused && (write->status < 0 || write->request == NULL))

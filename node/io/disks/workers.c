@@ -1,6 +1,8 @@
 /* workers: see workers.h. One mutex guards all queues; it is never held during I/O. */
 #include "io/disks/workers.h"
 
+#include "base/clock.h"
+
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -33,13 +35,6 @@ struct workers {
     size_t jobs; /* of all lanes; the loop's own */
     enum { WORKERS_RUNNING, WORKERS_STOPPING, WORKERS_STOPPED } state;
 };
-
-uint64_t workers_now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* Queues a finished or cancelled job for its `done` callback, and wakes the event loop. The caller
  * holds the mutex. */
@@ -101,7 +96,7 @@ static void *lane_thread(void *arg)
             lane->is_waking = false;
             continue;
         }
-        job->started_ms = workers_now_ms();
+        job->started_ms = monotonic_ms();
         list_push_back(&lane->running, &job->link);
         lane_wake_and_unlock(lane);
         job->run(job);
@@ -156,7 +151,7 @@ bool workers_wait(struct workers *workers, uint64_t deadline_ms)
     const struct timespec until = {(time_t)(deadline_ms / 1000),
                                    (long)(deadline_ms % 1000) * 1000000};
     int status = 0;
-    if (workers->jobs == 0 || workers_now_ms() >= deadline_ms)
+    if (workers->jobs == 0 || monotonic_ms() >= deadline_ms)
         return false;
     pthread_mutex_lock(&workers->mutex);
     while (list_empty(&workers->ended) && status == 0)
@@ -175,7 +170,7 @@ void workers_stop(struct workers *workers)
     pthread_mutex_unlock(&workers->mutex);
     LIST_EACH(link, &workers->lanes)
     lane_cancel(container_of(link, struct lane, link));
-    uint64_t deadline_ms = workers_now_ms() + STOP_WAIT_MS;
+    uint64_t deadline_ms = monotonic_ms() + STOP_WAIT_MS;
     while (workers_wait(workers, deadline_ms))
         continue;
     pthread_mutex_lock(&workers->mutex);
@@ -289,8 +284,7 @@ uint64_t lane_stuck_ms(const struct lane *lane)
         return 0;
     pthread_mutex_lock(&lane->workers->mutex);
     if (!list_empty(&lane->running))
-        stuck_ms =
-            workers_now_ms() - container_of(lane->running.next, struct job, link)->started_ms;
+        stuck_ms = monotonic_ms() - container_of(lane->running.next, struct job, link)->started_ms;
     pthread_mutex_unlock(&lane->workers->mutex);
     return stuck_ms;
 }

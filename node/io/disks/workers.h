@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "base/list.h"
+#include "base/clock.h"
 
 struct workers;
 struct lane;
@@ -27,7 +28,7 @@ struct job {
 
 struct workers *workers_new(uv_loop_t *loop);
 /* Blocks until a job ends, and calls `done` for all that have. Returns false at `deadline_ms` (see
- * workers_now_ms()), or at once if there is no job. */
+ * monotonic_ms()), or at once if there is no job. */
 bool workers_wait(struct workers *workers, uint64_t deadline_ms);
 /* Cancels the queued jobs and waits a few seconds for the running ones. Jobs that are still running
  * then are abandoned with their memory. Call it before the loop ends; it may be called again. */
@@ -35,7 +36,6 @@ void workers_stop(struct workers *workers);
 /* Joins the threads and frees the workers and their lanes, unless jobs were abandoned. Call it
  * after the loop has ended. */
 void workers_free(struct workers *workers);
-uint64_t workers_now_ms(void);
 
 struct lane *lane_new(struct workers *workers, unsigned threads_max);
 /* Like lane_new(), for jobs that keep a CPU busy. Its threads let other threads go first. */

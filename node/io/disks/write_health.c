@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/prng.h"
 #include "io/disks/pack_file.h"
 #include "io/disks/workers.h"
@@ -17,7 +18,7 @@ bool write_health_note_error(struct write_health *health, int status)
 {
     bool is_new = health->error == 0;
     assert(status < 0);
-    *health = (struct write_health){status, health->errors + 1, workers_now_ms()};
+    *health = (struct write_health){status, health->errors + 1, monotonic_ms()};
     return is_new;
 }
 
@@ -26,8 +27,8 @@ bool write_health_note_trial(struct write_health *health, int status, uint64_t t
     if (health->error == 0)
         return false;
     if (status < 0)
-        *health = (struct write_health){status, health->errors, workers_now_ms()};
-    else if (workers_now_ms() - health->error_ms >= RECOVERY_TICKS * tick_ms)
+        *health = (struct write_health){status, health->errors, monotonic_ms()};
+    else if (monotonic_ms() - health->error_ms >= RECOVERY_TICKS * tick_ms)
         health->error = 0;
     return health->error == 0;
 }
@@ -38,7 +39,7 @@ static int write_and_sync(int fd)
     struct prng prng;
     uint8_t *data = base_alloc(TRIAL_SIZE);
     int status = 0;
-    prng_seed(&prng, workers_now_ms());
+    prng_seed(&prng, monotonic_ms());
     prng_bytes(&prng, data, TRIAL_SIZE);
     for (size_t done = 0; done < TRIAL_SIZE && status == 0;) {
         ssize_t written = write(fd, data + done, TRIAL_SIZE - done);

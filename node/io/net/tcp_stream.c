@@ -13,6 +13,7 @@
 
 #include "base/bulk.h"
 #include "base/capacity.h"
+#include "base/clock.h"
 #include "rules/chunk.h"
 
 #include <poll.h>
@@ -93,7 +94,7 @@ static void lent_run(struct job *job)
                !stream_has_frames(stream))
             continue;
     } while (stream->failure == STREAM_WORKS && !(reads && stream_has_frames(stream)) &&
-             workers_now_ms() - job->started_ms < THREAD_TURN_MS && wait_for_socket(stream, reads));
+             monotonic_ms() - job->started_ms < THREAD_TURN_MS && wait_for_socket(stream, reads));
     for (size_t i = 0; reads && i < stream->frames.count; i++)
         chunk_checksum_ahead(blob_slice(*(struct blob **)fifo_at(&stream->frames, i)));
 }

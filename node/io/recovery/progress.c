@@ -1,12 +1,12 @@
 /* progress: see progress.h. A checkpoint is the bytes of a struct, and then their checksum. */
 #include "io/recovery/progress.h"
 
+#include "base/clock.h"
 #include "base/hash.h"
 
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -16,9 +16,7 @@ enum {
 
 bool progress_is_due(struct repair_progress *progress, uint64_t rows)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    uint64_t now_ms = clock_ns(CLOCK_MONOTONIC_COARSE) / 1000000;
     bool is_first = progress->due_ms == 0;
     progress->rows += rows;
     bool is_due = (!is_first && now_ms >= progress->due_ms) ||

@@ -6,6 +6,8 @@
 
 #include "io/store/ledger.h"
 
+#include "base/clock.h"
+
 enum {
     TRIAL_PAUSE_MS = SYNC_INTERVAL_MS / 2,
     SYNC_HUNG_MS = 30000 /* a sync that has run for so long counts as failing until it ends */
@@ -26,8 +28,8 @@ void ledger_device_note_error(struct ledger *ledger, int status)
 void ledger_device_before_sync(struct ledger *ledger)
 {
     struct ledger_device *device = &ledger->device;
-    device->sync_began_ms = workers_now_ms();
-    device->tries = device->writes.error != 0 && workers_now_ms() >= device->next_trial_ms;
+    device->sync_began_ms = monotonic_ms();
+    device->tries = device->writes.error != 0 && monotonic_ms() >= device->next_trial_ms;
 }
 
 void ledger_device_try(struct ledger *ledger)
@@ -44,7 +46,7 @@ void ledger_device_after_sync(struct ledger *ledger, int status)
     } else if (device->tries) {
         uint64_t tick_ms =
             min_u64(ledger->driver->options.core.probe_interval_ms, SYNC_INTERVAL_MS);
-        device->next_trial_ms = workers_now_ms() + TRIAL_PAUSE_MS;
+        device->next_trial_ms = monotonic_ms() + TRIAL_PAUSE_MS;
         if (write_health_note_trial(&device->writes, device->trial_status, tick_ms)) {
             driver_log(ledger->driver, 2, "%s: writes work again", ledger->data);
             ledger_report_soon(ledger);
@@ -80,7 +82,7 @@ void ledger_device_report(const struct ledger *ledger, const struct core_event *
     entry->write_errors += writes->errors;
     if (writes->error != 0)
         entry->write_error = writes->error;
-    else if (ledger->sync_running && workers_now_ms() - ledger->device.sync_began_ms > SYNC_HUNG_MS)
+    else if (ledger->sync_running && monotonic_ms() - ledger->device.sync_began_ms > SYNC_HUNG_MS)
         entry->write_error = -ETIMEDOUT;
     disk_report_explain(entry);
 }

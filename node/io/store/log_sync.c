@@ -4,13 +4,13 @@
 #include "io/store/log_sync.h"
 
 #include "base/buf.h"
+#include "base/clock.h"
 
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -36,13 +36,6 @@ void log_sync_reset(struct log_sync *sync)
     pthread_mutex_lock(&sync->mutex);
     sync->newest = sync->listed_ms = 0;
     pthread_mutex_unlock(&sync->mutex);
-}
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
 /* Fsyncs one write-ahead log, of at least `*ret_size` bytes. Returns 0 or a negative errno. */
@@ -88,7 +81,7 @@ static struct buf list_logs(DIR *directory, uint64_t first, uint64_t *ret_newest
 
 static int list_and_sync(struct log_sync *sync, const char *database)
 {
-    uint64_t began_ms = now_ms();
+    uint64_t began_ms = monotonic_ms();
     uint64_t newest = 0;
     int status = 0;
     DIR *directory = opendir(database);
@@ -122,11 +115,11 @@ static bool listing_is_current(struct log_sync *sync, const struct stat *directo
     if (directory->st_ino != known->st_ino || directory->st_ctim.tv_sec != known->st_ctim.tv_sec ||
         directory->st_ctim.tv_nsec != known->st_ctim.tv_nsec) {
         sync->directory = *directory;
-        sync->seen_ms = now_ms();
+        sync->seen_ms = monotonic_ms();
     }
     uint64_t tick_ms = known->st_ctim.tv_nsec != 0 ? CLOCK_TICK_MS : COARSE_TICK_MS;
     return sync->listed_ms > sync->seen_ms + tick_ms &&
-           now_ms() - sync->listed_ms < LISTING_VALID_MS;
+           monotonic_ms() - sync->listed_ms < LISTING_VALID_MS;
 }
 
 int log_sync_run(struct log_sync *sync, const char *database)

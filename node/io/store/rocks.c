@@ -2,6 +2,7 @@
  *
  * Enters from io/store/store_rocksdb.c; leaves to RocksDB. */
 #include "io/store/rocks.h"
+#include "base/clock.h"
 #include "io/recovery/database_files.h"
 #include "io/recovery/log_mark.h"
 
@@ -12,7 +13,6 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 static const char *const family_names[ROCKS_FAMILIES] = {
@@ -241,13 +241,6 @@ void rocks_close(struct rocks *rocks)
     free(rocks->path);
 }
 
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static void lock_exclusively(struct rocks *rocks)
 {
     pthread_mutex_lock(&rocks->turnstile);
@@ -274,7 +267,7 @@ static int reopen(struct rocks *rocks)
         else if (open_to_read(rocks) == 0)
             atomic_store(&rocks->failed, true); /* still takes no writes */
         atomic_store(&rocks->mend_status, status);
-        atomic_store(&rocks->mend_at_ms, status == 0 ? 0 : now_ms() + MEND_PAUSE_MS);
+        atomic_store(&rocks->mend_at_ms, status == 0 ? 0 : monotonic_ms() + MEND_PAUSE_MS);
     }
     pthread_rwlock_unlock(&rocks->lock);
     return status;
@@ -308,7 +301,7 @@ int rocks_read_begin(struct rocks *rocks)
     if (rocks->db != NULL)
         return 0;
     pthread_rwlock_unlock(&rocks->lock);
-    if (now_ms() < atomic_load(&rocks->mend_at_ms))
+    if (monotonic_ms() < atomic_load(&rocks->mend_at_ms))
         return -EIO; /* an attempt for every read would occupy the event loop */
     reopen(rocks);   /* to write, or at least to read */
     pthread_rwlock_rdlock(&rocks->lock);
@@ -363,7 +356,7 @@ static int probe_disk(const struct rocks *rocks)
 /* After a failed write RocksDB takes no more until it is closed and opened again. */
 static int mend(struct rocks *rocks)
 {
-    if (now_ms() < atomic_load(&rocks->mend_at_ms))
+    if (monotonic_ms() < atomic_load(&rocks->mend_at_ms))
         return atomic_load(&rocks->mend_status); /* readers would wait for one more vain attempt */
     int status = probe_disk(rocks);
     return status == 0 ? reopen(rocks) : status;

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "io/store/stores.h"
 
 struct fixture fixture;
@@ -195,10 +196,10 @@ void stop(void)
 
 void settle(void)
 {
-    uint64_t deadline_ms = workers_now_ms() + PATIENCE_MS;
+    uint64_t deadline_ms = monotonic_ms() + PATIENCE_MS;
     while (workers_wait(workers, deadline_ms))
         continue;
-    assert_true(workers_now_ms() < deadline_ms);
+    assert_true(monotonic_ms() < deadline_ms);
 }
 
 /* The store needs no real sync: crash() loses none of its writes. */
@@ -246,7 +247,7 @@ static int request(struct action action, struct slice key)
 {
     enum body_call_kind kind = action.body_call.kind;
     bool is_answered = kind != BODY_UNSTAGE && kind != BODY_SCRUB;
-    uint64_t deadline_ms = workers_now_ms() + PATIENCE_MS;
+    uint64_t deadline_ms = monotonic_ms() + PATIENCE_MS;
     action.key = blob_copy(key);
     action.resume.fn = is_answered ? never_called : NULL;
     answer.came = false;
@@ -254,8 +255,8 @@ static int request(struct action action, struct slice key)
     blob_unref(&action.key);
     blob_unref(&action.body);
     while (is_answered && !answer.came) {
-        assert_true(workers_now_ms() < deadline_ms);
-        if (!workers_wait(workers, workers_now_ms() + 200))
+        assert_true(monotonic_ms() < deadline_ms);
+        if (!workers_wait(workers, monotonic_ms() + 200))
             packs_tick(fixture.bodies, fixture.wall_s);
     }
     return is_answered ? answer.status : 0;

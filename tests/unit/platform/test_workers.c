@@ -9,6 +9,8 @@
 
 #include "io/disks/workers.h"
 
+#include "base/clock.h"
+
 enum { THREADS = 16, BURSTS = 200, PATIENCE_S = 10 };
 
 static sem_t all_began;
@@ -53,7 +55,7 @@ static void a_blocked_job_delays_no_other(void **state)
             lane_submit(lane, &jobs[i], i % 2 == 0 ? JOB_CLIENT : JOB_BACKGROUND);
         }
         while (lane_jobs(lane) > 0)
-            assert_true(workers_wait(workers, workers_now_ms() + 2000ull * PATIENCE_S));
+            assert_true(workers_wait(workers, monotonic_ms() + 2000ull * PATIENCE_S));
     }
     assert_int_equal(timed_out, 0);
     workers_stop(workers);
