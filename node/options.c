@@ -391,10 +391,7 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
 static bool keeps_invisibles(const char *name)
 {
     static const char *const names[] = {"name", "zone", "cluster", "data", "disk"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    return false;
+    return text_is_among(name, names, ARRAY_COUNT(names));
 }
 
 /* Like text_value(), but an unquoted value also loses the invisible characters at its ends. */

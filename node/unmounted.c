@@ -63,10 +63,7 @@ static void to_mount_point(char *path)
 static bool is_passing(const char *mount_point)
 {
     static const char *const passing[] = {"/tmp", "/run", "/dev/shm"};
-    for (size_t i = 0; i < ARRAY_COUNT(passing); i++)
-        if (strcmp(mount_point, passing[i]) == 0)
-            return true;
-    return false;
+    return text_is_among(mount_point, passing, ARRAY_COUNT(passing));
 }
 
 /* ---- the two doors ---- */

@@ -69,9 +69,8 @@ static void note_lost_version(struct copier *copier, struct slice bucket, struct
 {
     char *name = NULL, text[VERSION_ID_TEXT_SIZE];
     version_id_format(id, text);
-    if (asprintf(&name, "%.*s%s%.*s?versionId=%s", (int)bucket.size, (const char *)bucket.data,
-                 bucket.size > 0 ? "/" : "", (int)key.size, (const char *)key.data, text) < 0)
-        abort();
+    name = base_format("%.*s%s%.*s?versionId=%s", (int)bucket.size, (const char *)bucket.data,
+                       bucket.size > 0 ? "/" : "", (int)key.size, (const char *)key.data, text);
     copy_note_lost(copier, name, why);
     free(name);
 }
@@ -299,11 +298,9 @@ static bool loss_is_acknowledged(const struct exporter *exporter)
 /* Reports that the list of versions of `key` is lost, or with NULL the bucket's settings. */
 static void note_lost_record(struct exporter *exporter, const char *key)
 {
-    char *name = NULL;
     const char *path = exporter->bucket.path;
-    if (asprintf(&name, "%s%s%s%s", path, *path ? "/" : "", key ? key : "",
-                 key ? "?versions" : "?settings") < 0)
-        abort();
+    char *name = base_format("%s%s%s%s", path, *path ? "/" : "", key ? key : "",
+                             key ? "?versions" : "?settings");
     copy_note_lost(exporter->copier, name, NULL);
     free(name);
 }

@@ -15,10 +15,7 @@
 
 static char *with_suffix(const char *name, const char *suffix)
 {
-    char *result;
-    if (asprintf(&result, "%s%s", name, suffix) < 0)
-        abort();
-    return result;
+    return base_format("%s%s", name, suffix);
 }
 
 static bool fail(const struct index_file *file, const char *action, int error)

@@ -47,8 +47,7 @@ static int open_temporary(struct tar_output *output)
     uint64_t random;
     if (getrandom(&random, sizeof random, 0) < 0)
         return -errno;
-    if (asprintf(&output->temporary, "unfinished-backup.%016" PRIx64, random) < 0)
-        abort();
+    output->temporary = base_format("unfinished-backup.%016" PRIx64, random);
     handle_signals();
     output->fd = openat(output->path.directory, output->temporary,
                         O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -280,8 +279,7 @@ int tar_output_publish(struct tar_output *output, const char *suffix)
     }
     if (output->temporary == NULL)
         return output->error;
-    if (asprintf(&name, "%s%s", output->path.name, suffix) < 0)
-        abort();
+    name = base_format("%s%s", output->path.name, suffix);
     int directory = output->path.directory;
     output->error = renameat(directory, output->temporary, directory, name) == 0 ? 0 : -errno;
     if (output->error == 0) {

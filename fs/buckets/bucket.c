@@ -48,9 +48,8 @@ char *bucket_message(const struct bucket *bucket, const char *key, const struct 
     char *path = key ? path_join(bucket->path, key) : base_string(slice_str(bucket->path));
     if (id)
         version_id_format(id, version);
-    if (asprintf(&message, "%s: %s%s%s%s", *path ? quote_name(path) : ".", id ? "version " : "",
-                 version, id ? ": " : "", text) < 0)
-        abort();
+    message = base_format("%s: %s%s%s%s", *path ? quote_name(path) : ".", id ? "version " : "",
+                          version, id ? ": " : "", text);
     free(path);
     return message;
 }
@@ -73,8 +72,7 @@ char *bucket_name_aside(const struct store_io *io, const char *name)
     struct version_id unique = version_id_new(vfs_face(io->vfs));
     size_t size = max_size(utf8_round_down(slice_str(name), min_size(strlen(name), KEPT_MAX)), 1);
     version_id_format(&unique, text);
-    if (asprintf(&aside, "%.*s-locked-%.8s", (int)size, name, text) < 0)
-        abort();
+    aside = base_format("%.*s-locked-%.8s", (int)size, name, text);
     return aside;
 }
 

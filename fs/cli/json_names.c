@@ -48,18 +48,15 @@ void json_names_set_array(json_t *object, const char *key, const struct slice *n
     json_decref(bytes);
 }
 
-static struct slice name_of(const json_t *text, const json_t *hex)
+struct slice json_names_get(const json_t *object, const char *key)
 {
+    char other[KEY_SIZE];
+    const json_t *text = json_object_get(object, key);
+    const json_t *hex = json_object_get(object, hex_key(key, other));
     if (json_is_string(hex))
         return quote_unhex(json_string_value(hex));
     return json_is_string(text) ? slice_of(json_string_value(text), json_string_length(text))
                                 : slice_str("");
-}
-
-struct slice json_names_get(const json_t *object, const char *key)
-{
-    char hex[KEY_SIZE];
-    return name_of(json_object_get(object, key), json_object_get(object, hex_key(key, hex)));
 }
 
 void json_names_print(const json_t *value, size_t flags)

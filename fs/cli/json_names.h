@@ -12,11 +12,9 @@ void json_names_set(struct json_t *object, const char *key, struct slice name);
 /* Sets `key` of `object` to an array of names, like json_names(). */
 void json_names_set_array(struct json_t *object, const char *key, const struct slice *names,
                           size_t count);
-/* Return the bytes of the name under `key`, or of element `index` of the array under `key`. A
- * missing name is empty. The result ends with a NUL, and lasts like those of quote.h, but no longer
- * than `object`. */
+/* Returns the bytes of the name under `key`, which are empty if there is none. They end with a NUL,
+ * and last like the results of quote.h, but no longer than `object`. */
 struct slice json_names_get(const struct json_t *object, const char *key);
-const char *json_names_get_at(const struct json_t *object, const char *key, size_t index);
 /* Prints `value` and a newline to standard output, without a character that controls a terminal.
  * `flags` are those of json_dumps(). */
 void json_names_print(const struct json_t *value, size_t flags);

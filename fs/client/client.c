@@ -16,13 +16,10 @@ const char *client_last_complaint(void)
 
 void client_say(const char *format, ...)
 {
-    char *message = NULL;
     va_list args;
     va_start(args, format);
-    int size = vasprintf(&message, format, args);
+    char *message = base_vformat(format, args);
     va_end(args);
-    if (size < 0)
-        base_out_of_memory(strlen(format));
     fprintf(stderr, "toystore: %s\n", quote_text(message));
     free(message);
 }

@@ -7,11 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-void html_add(struct buf *out, const char *markup)
-{
-    buf_append(out, markup, strlen(markup));
-}
-
 /* Returns true for control characters, bidirectional controls and line separators. */
 static bool is_invisible(unsigned code)
 {
@@ -33,17 +28,17 @@ void html_add_text(struct buf *out, const char *text)
             snprintf(shown, sizeof shown, "&#%u;", code);
         else
             snprintf(shown, sizeof shown, "%.*s", (int)size, text);
-        html_add(out, shown);
+        buf_append_text(out, shown);
         text += max_size(size, 1);
     }
 }
 
 void html_add_link(struct buf *out, const char *before, const char *name, const char *after)
 {
-    html_add(out, "<a href=\"");
-    html_add(out, before);
+    buf_append_text(out, "<a href=\"");
+    buf_append_text(out, before);
     escape_encode(slice_str(name), out);
-    html_add(out, after);
+    buf_append_text(out, after);
 }
 
 void html_add_size_cell(struct buf *out, uint64_t size)
@@ -56,7 +51,7 @@ void html_add_size_cell(struct buf *out, uint64_t size)
         shown /= 1000;
     snprintf(text, sizeof text, "<td class=\"number\" title=\"%llu bytes\">%.*f %s",
              (unsigned long long)size, unit > 0 && shown < 9.95 ? 1 : 0, shown, units[unit]);
-    html_add(out, text);
+    buf_append_text(out, text);
 }
 
 void html_add_time_cell(struct buf *out, time_t at)
@@ -64,10 +59,10 @@ void html_add_time_cell(struct buf *out, time_t at)
     char text[100];
     struct tm day;
     bool known = gmtime_r(&at, &day) != NULL;
-    html_add(out, "<td>");
+    buf_append_text(out, "<td>");
     if (known && strftime(text, sizeof text,
                           "<time datetime=\"%Y-%m-%dT%H:%M:%SZ\">%Y-%m-%d %H:%M</time>", &day) > 0)
-        html_add(out, text);
+        buf_append_text(out, text);
 }
 
 void html_add_breadcrumbs(struct buf *out, const char *directory)
@@ -79,13 +74,13 @@ void html_add_breadcrumbs(struct buf *out, const char *directory)
     below += directory[0] != '\0';
     for (size_t i = 0; i <= below; i++) {
         name = i == 0 ? NULL : strsep(&rest, "/");
-        html_add(out, "<a href=\"");
-        html_add(out, i == below ? "./" : "");
+        buf_append_text(out, "<a href=\"");
+        buf_append_text(out, i == below ? "./" : "");
         for (size_t up = i; up < below; up++)
-            html_add(out, "../");
-        html_add(out, "?list\"><bdi>");
+            buf_append_text(out, "../");
+        buf_append_text(out, "?list\"><bdi>");
         html_add_text(out, name ? name : "Files");
-        html_add(out, "</bdi></a> / ");
+        buf_append_text(out, "</bdi></a> / ");
     }
     free(copy);
 }

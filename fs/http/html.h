@@ -8,7 +8,6 @@
 #include <time.h>
 
 /* Appends trusted markup. */
-void html_add(struct buf *out, const char *markup);
 /* Appends untrusted text. Invisible characters appear as [U+202E], and bytes that are not UTF-8 as
  * [0xFF], so that one name cannot pass for another. */
 void html_add_text(struct buf *out, const char *text);

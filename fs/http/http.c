@@ -235,11 +235,6 @@ static enum MHD_Result queue_response(struct exchange *exchange)
     return connection_respond(exchange->connection, exchange->status, exchange->response);
 }
 
-static bool begins(const char *path, const char *with)
-{
-    return strncmp(path, with, strlen(with)) == 0;
-}
-
 /* Serves a path below HTTP_TREE, the read-only view for programs that copy whole trees: strips the
  * prefix, serves GET and HEAD as for any file, and refuses other methods. */
 static void serve_tree(struct exchange *exchange, size_t prefix)
@@ -255,9 +250,9 @@ static void serve_tree(struct exchange *exchange, size_t prefix)
 
 static void serve(struct exchange *exchange)
 {
-    if (begins(exchange->path, HTTP_TREE))
+    if (starts_with(exchange->path, HTTP_TREE))
         serve_tree(exchange, strlen(HTTP_TREE));
-    else if (begins(exchange->path, ".toystore/"))
+    else if (starts_with(exchange->path, ".toystore/"))
         control_serve(exchange);
     else if (exchange->method == HTTP_POST)
         form_serve(exchange);

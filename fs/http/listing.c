@@ -180,25 +180,25 @@ void listing_free(struct rows *rows)
 static void add_row(struct buf *out, const struct row *row)
 {
     bool directory = S_ISDIR(row->mode);
-    html_add(out, "<tr><td>");
+    buf_append_text(out, "<tr><td>");
     html_add_link(out, "./", row->name, directory ? "/?list\"><bdi>" : "\"><bdi>");
     html_add_text(out, row->name);
-    html_add(out, directory ? "/</bdi></a>" : "</bdi></a>");
+    buf_append_text(out, directory ? "/</bdi></a>" : "</bdi></a>");
     if (directory || !row->readable)
-        html_add(out, "<td class=\"number\">");
+        buf_append_text(out, "<td class=\"number\">");
     else
         html_add_size_cell(out, row->size);
     if (row->readable)
         html_add_time_cell(out, row->mtime);
     else
-        html_add(out, "<td class=\"bad\">unreadable");
-    html_add(out, "<td class=\"actions\">");
+        buf_append_text(out, "<td class=\"bad\">unreadable");
+    buf_append_text(out, "<td class=\"actions\">");
     if (S_ISREG(row->mode))
         html_add_link(out, "./", row->name, "?versions\">Versions</a> ");
     if (has_contents(row->mode))
         html_add_link(out, "./", row->name,
                       directory ? "/?tar\">Download</a>" : "\" download>Download</a>");
-    html_add(out, "\n");
+    buf_append_text(out, "\n");
 }
 
 /* Appends the number of rows, and the links to the first page and to the one after `next`. */
@@ -210,7 +210,7 @@ static void add_pager(struct buf *out, const struct exchange *exchange, uint64_t
     snprintf(text, sizeof text, "<span>%zu %s%s%s</span> ", rows->count, *wanted ? "matching " : "",
              rows->count == 1 ? "entry" : "entries",
              next || rows->continued ? " on this page" : "");
-    html_add(out, text);
+    buf_append_text(out, text);
     if (rows->continued)
         html_add_link(out, target, wanted, "\" rel=\"first\">First page</a> ");
     snprintf(text, sizeof text, "&amp;after=%llu\" rel=\"next\">%s</a>", (unsigned long long)next,
@@ -218,7 +218,8 @@ static void add_pager(struct buf *out, const struct exchange *exchange, uint64_t
     if (next != 0)
         html_add_link(out, target, wanted, text);
     if ((next != 0 || rows->continued) && !*wanted)
-        html_add(out, "<small>Each page is sorted by itself. Search to find a name.</small>");
+        buf_append_text(out,
+                        "<small>Each page is sorted by itself. Search to find a name.</small>");
 }
 
 static void reply_page(struct exchange *exchange, uint64_t next)
@@ -226,7 +227,7 @@ static void reply_page(struct exchange *exchange, uint64_t next)
     struct buf out = {0};
     struct slice template = http_files_page.text;
     html_add_until(&out, &template, "@title@");
-    html_add(&out, "/");
+    buf_append_text(&out, "/");
     html_add_text(&out, exchange->path);
     html_add_until(&out, &template, "@path@");
     html_add_breadcrumbs(&out, exchange->path);
@@ -250,20 +251,20 @@ static void reply_page(struct exchange *exchange, uint64_t next)
 static void reply_tree(struct exchange *exchange, const struct rows *rows)
 {
     struct buf out = {0};
-    html_add(&out, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>/");
+    buf_append_text(&out, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>/");
     html_add_text(&out, exchange->path);
-    html_add(&out, "</title><table>\n");
+    buf_append_text(&out, "</title><table>\n");
     for (size_t i = 0; i < rows->count; i++) {
         const struct row *row = &rows->rows[i];
         bool directory = S_ISDIR(row->mode);
         if (!has_contents(row->mode))
             continue;
-        html_add(&out, "<tr><td>");
+        buf_append_text(&out, "<tr><td>");
         html_add_link(&out, "", row->name, directory ? "/\">" : "\">");
         html_add_text(&out, row->name);
-        html_add(&out, directory ? "/</a>\n" : "</a>\n");
+        buf_append_text(&out, directory ? "/</a>\n" : "</a>\n");
     }
-    html_add(&out, "</table>\n");
+    buf_append_text(&out, "</table>\n");
     reply_text(exchange, 200, "text/html; charset=utf-8", buf_slice(&out));
     reply_header(exchange, "Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'");
     buf_free(&out);

@@ -68,24 +68,24 @@ static void reply_json(struct exchange *exchange, const struct versions *version
 static void add_row(struct buf *out, const char *name, const struct file_version *version)
 {
     char query[80] = "";
-    html_add(out, "<tr>");
+    buf_append_text(out, "<tr>");
     if (version->snapshot_us == 0) {
-        html_add(out, "<td>Current");
+        buf_append_text(out, "<td>Current");
     } else {
         html_add_time_cell(out, (time_t)(version->snapshot_us / 1000000));
         snprintf(query, sizeof query, "?snapshot=%llu", (unsigned long long)version->snapshot_us);
     }
     if (version->error) {
-        html_add(out, "<td colspan=\"3\" class=\"bad\">Unreadable: ");
+        buf_append_text(out, "<td colspan=\"3\" class=\"bad\">Unreadable: ");
         html_add_text(out, version->error);
     } else {
         html_add_time_cell(out, version->mtime.tv_sec);
         html_add_size_cell(out, version->size);
-        html_add(out, "<td class=\"actions\">");
+        buf_append_text(out, "<td class=\"actions\">");
         html_add_link(out, "./", name, query);
-        html_add(out, "\" download>Download</a>");
+        buf_append_text(out, "\" download>Download</a>");
     }
-    html_add(out, "\n");
+    buf_append_text(out, "\n");
 }
 
 static const char *note_for(const struct versions *versions)
@@ -114,7 +114,7 @@ static void reply_page(struct exchange *exchange, const struct versions *version
     html_add_until(&out, &template, "@name@");
     html_add_text(&out, name);
     html_add_until(&out, &template, "@note@");
-    html_add(&out, note_for(versions));
+    buf_append_text(&out, note_for(versions));
     html_add_until(&out, &template, "@versions@\n");
     for (size_t i = 0; i < versions->count; i++)
         add_row(&out, name, &versions->found[i]);

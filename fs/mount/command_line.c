@@ -42,14 +42,6 @@ static const char *const choices[][2] = {{"cache", "cache=lease or cache=none"},
                                          {"locks", "locks=cluster, locks=local or locks=none"},
                                          {"notify", "notify=on or notify=off"}};
 
-static bool is_one_of(const char *word, const char *const *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(word, words[i]) == 0)
-            return true;
-    return false;
-}
-
 static bool begins_as_one_of(const char *word, const char *const *beginnings, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -166,7 +158,7 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
         options->restart = true;
         return 0;
     }
-    if (*word == 0 || is_one_of(word, ignored_words, ARRAY_COUNT(ignored_words)) ||
+    if (*word == 0 || text_is_among(word, ignored_words, ARRAY_COUNT(ignored_words)) ||
         begins_as_one_of(word, ignored_beginnings, ARRAY_COUNT(ignored_beginnings)))
         return 0;
     if (is_context(word))
@@ -178,7 +170,7 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
     /* Newer versions of libfuse reject "atime", so only the outcome in options->flags is passed. */
     if (strcmp(word, "noatime") == 0 || strcmp(word, "atime") == 0)
         return 0;
-    if (is_one_of(word, fuse_words, ARRAY_COUNT(fuse_words))) {
+    if (text_is_among(word, fuse_words, ARRAY_COUNT(fuse_words))) {
         add_fuse(options, word);
         return 0;
     }

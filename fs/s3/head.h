@@ -57,11 +57,6 @@ char *s3_head_lowercase(struct s3_head *head, const char *text);
  * false at the end. Empty items are skipped. */
 bool s3_list_next(const char **list, char separator, struct slice *ret_item);
 
-static inline bool s3_starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* These mark the request as refused with `error`, unless it has been refused already; the second
  * also formats a message. Both always return false. */
 bool s3_refuse(struct s3_head *head, enum s3_error error);

@@ -42,7 +42,7 @@ static bool read_form(struct s3_payload *payload, struct s3_head *head, struct f
         *ret = forms[i == 0 && announced ? 1 : i];
         return true;
     }
-    if (s3_starts_with(name, "STREAMING-"))
+    if (starts_with(name, "STREAMING-"))
         return s3_refuse_with(head, S3_NOT_IMPLEMENTED, "toystore does not support %.100s.", name);
     if (!s3_hex_decode(slice_str(name), payload->expected_sha256.bytes, S3_SHA256_SIZE))
         return s3_refuse_with(head, S3_INVALID_ARGUMENT,
@@ -191,7 +191,7 @@ static enum s3_error take_size_line(struct s3_payload *payload, const char *line
     if (digits == 0 || (payload->signer.scope == NULL && *rest != '\0'))
         return S3_INVALID_CHUNK;
     if (payload->signer.scope) {
-        if (!s3_starts_with(rest, extension) ||
+        if (!starts_with(rest, extension) ||
             strlen(rest) != strlen(extension) + sizeof payload->chunk_signature)
             return S3_INVALID_CHUNK;
         memcpy(payload->chunk_signature, rest + strlen(extension), sizeof payload->chunk_signature);

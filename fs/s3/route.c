@@ -129,7 +129,7 @@ static void find_fields(struct s3_head *head, struct s3_request *request)
 static bool is_health_check(const struct s3_head *head, const struct s3_request *request)
 {
     static const char *const checks[] = {"live", "ready", "cluster", "cluster/read"};
-    if (!s3_starts_with(head->path, S3_HEALTH_PATH) || request->virtual_host ||
+    if (!starts_with(head->path, S3_HEALTH_PATH) || request->virtual_host ||
         (request->method != S3_GET && request->method != S3_HEAD) ||
         s3_head_header(head, "authorization") || s3_head_query(head, "X-Amz-Signature") ||
         s3_head_query(head, "Signature"))

@@ -45,3 +45,20 @@ char *base_string(struct slice text)
     p[text.size] = '\0';
     return p;
 }
+
+char *base_vformat(const char *format, va_list args)
+{
+    char *text;
+    if (vasprintf(&text, format, args) < 0)
+        base_out_of_memory(strlen(format));
+    return text;
+}
+
+char *base_format(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    char *text = base_vformat(format, args);
+    va_end(args);
+    return text;
+}

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -44,6 +45,19 @@ static inline int slice_compare(struct slice a, struct slice b)
     return (a.size > b.size) - (a.size < b.size);
 }
 
+static inline bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static inline bool text_is_among(const char *text, const char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(text, words[i]) == 0)
+            return true;
+    return false;
+}
+
 static inline uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -69,6 +83,9 @@ void *base_alloc(size_t size);                  /* zeroed */
 void *base_realloc(void *old, size_t size);     /* not zeroed */
 void *base_copy(const void *data, size_t size); /* never NULL, also for size 0 */
 char *base_string(struct slice text);           /* copy with a closing NUL */
+/* Like asprintf() and vasprintf(), but return the text. */
+__attribute__((format(printf, 1, 2))) char *base_format(const char *format, ...);
+__attribute__((format(printf, 1, 0))) char *base_vformat(const char *format, va_list args);
 _Noreturn void base_out_of_memory(size_t size);
 
 /* Makes space for one more item in the allocated array `items`, which has `count` items. A full

@@ -29,4 +29,9 @@ static inline struct slice buf_slice(const struct buf *buf)
     return buf->blob ? slice_of(buf->blob->data, buf->size) : slice_of(NULL, 0);
 }
 
+static inline void buf_append_text(struct buf *buf, const char *text) /* without its NUL */
+{
+    buf_append(buf, text, strlen(text));
+}
+
 #endif

@@ -8,11 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void append_text(struct buf *out, const char *text)
-{
-    buf_append(out, text, strlen(text));
-}
-
 /* Appends `text` as the inside of a string. */
 static void append_characters(struct buf *out, struct slice text)
 {
@@ -24,7 +19,7 @@ static void append_characters(struct buf *out, struct slice text)
         char escaped[8];
         snprintf(escaped, sizeof escaped, byte < 0x20 ? "\\u%04x" : "\\%c", byte);
         quote_append_json(out, slice_of(text.data + start, at - start));
-        append_text(out, escaped);
+        buf_append_text(out, escaped);
         start = at + 1;
     }
     if (start < text.size)
@@ -33,19 +28,19 @@ static void append_characters(struct buf *out, struct slice text)
 
 static void append_string(struct buf *out, struct slice text)
 {
-    append_text(out, "\"");
+    buf_append_text(out, "\"");
     append_characters(out, utf8_is_valid(text) ? text : slice_str(quote_escaped(text)));
-    append_text(out, "\"");
+    buf_append_text(out, "\"");
 }
 
 static void begin(struct json *json, const char *name)
 {
     if (json->comma)
-        append_text(json->out, ", ");
+        buf_append_text(json->out, ", ");
     json->comma = true;
     if (name != NULL) {
         append_string(json->out, slice_str(name));
-        append_text(json->out, ": ");
+        buf_append_text(json->out, ": ");
     }
 }
 
@@ -64,9 +59,9 @@ void json_close(struct json *json, char bracket)
 
 static void begin_hex(struct json *json, const char *name)
 {
-    append_text(json->out, ", \"");
+    buf_append_text(json->out, ", \"");
     append_characters(json->out, slice_str(name));
-    append_text(json->out, "_hex\": ");
+    buf_append_text(json->out, "_hex\": ");
 }
 
 void json_bytes(struct json *json, const char *name, struct slice text)
@@ -92,7 +87,7 @@ void json_names(struct json *json, const char *name, const struct slice *names, 
     if (is_utf8)
         return;
     begin_hex(json, name);
-    append_text(json->out, "[");
+    buf_append_text(json->out, "[");
     json->comma = false;
     for (size_t i = 0; i < count; i++)
         json_text(json, NULL, quote_hex(names[i]));
@@ -109,7 +104,7 @@ void json_u64(struct json *json, const char *name, uint64_t value)
     char text[24];
     snprintf(text, sizeof text, "%llu", (unsigned long long)value);
     begin(json, name);
-    append_text(json->out, text);
+    buf_append_text(json->out, text);
 }
 
 void json_i64(struct json *json, const char *name, int64_t value)
@@ -117,7 +112,7 @@ void json_i64(struct json *json, const char *name, int64_t value)
     char text[24];
     snprintf(text, sizeof text, "%lld", (long long)value);
     begin(json, name);
-    append_text(json->out, text);
+    buf_append_text(json->out, text);
 }
 
 void json_seconds(struct json *json, const char *name, int64_t ns)
@@ -127,35 +122,27 @@ void json_seconds(struct json *json, const char *name, int64_t ns)
     snprintf(text, sizeof text, "%s%llu.%09llu", ns < 0 ? "-" : "",
              (unsigned long long)(size / 1000000000), (unsigned long long)(size % 1000000000));
     begin(json, name);
-    append_text(json->out, text);
+    buf_append_text(json->out, text);
 }
 
 void json_bool(struct json *json, const char *name, bool value)
 {
     begin(json, name);
-    append_text(json->out, value ? "true" : "false");
+    buf_append_text(json->out, value ? "true" : "false");
 }
 
 void json_null(struct json *json, const char *name)
 {
     begin(json, name);
-    append_text(json->out, "null");
-}
-
-void json_hex64(struct json *json, const char *name, uint64_t value)
-{
-    json_format(json, name, "%016llx", (unsigned long long)value);
+    buf_append_text(json->out, "null");
 }
 
 void json_format(struct json *json, const char *name, const char *format, ...)
 {
-    char *text = NULL;
     va_list args;
     va_start(args, format);
-    int size = vasprintf(&text, format, args);
+    char *text = base_vformat(format, args);
     va_end(args);
-    if (size < 0)
-        base_out_of_memory(strlen(format));
     json_text(json, name, text);
     free(text);
 }

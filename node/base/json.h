@@ -24,7 +24,6 @@ void json_i64(struct json *json, const char *name, int64_t value);
 void json_seconds(struct json *json, const char *name, int64_t ns);
 void json_bool(struct json *json, const char *name, bool value);
 void json_null(struct json *json, const char *name);
-void json_hex64(struct json *json, const char *name, uint64_t value); /* 16 digits, a string */
 __attribute__((format(printf, 3, 4))) void json_format(struct json *json, const char *name,
                                                        const char *format, ...);
 

@@ -60,11 +60,6 @@ static const char *result_end(struct buf *out)
     return (const char *)buf_slice(out).data;
 }
 
-static void append(struct buf *out, const char *text)
-{
-    buf_append(out, text, strlen(text));
-}
-
 static void append_octal(struct buf *out, uint8_t byte)
 {
     char escape[] = {'\\', (char)('0' + (byte >> 6)), (char)('0' + (byte >> 3 & 7)),
@@ -75,7 +70,7 @@ static void append_octal(struct buf *out, uint8_t byte)
 static void append_unsafe(struct buf *out, uint8_t byte)
 {
     if (byte == '\n' || byte == '\t')
-        append(out, byte == '\n' ? "\\n" : "\\t");
+        buf_append_text(out, byte == '\n' ? "\\n" : "\\t");
     else
         append_octal(out, byte);
 }
@@ -126,7 +121,7 @@ static void append_escaped(struct buf *out, struct slice name)
     for (size_t at = 0; at < name.size; at++) {
         uint8_t byte = name.data[at];
         if (byte == '"' || byte == '\\')
-            append(out, "\\");
+            buf_append_text(out, "\\");
         if (byte < 0x80 ? quote_is_unsafe_character(byte) : !is_text)
             append_unsafe(out, byte);
         else
@@ -145,9 +140,9 @@ const char *quote_name_bytes(struct slice name)
 {
     bool is_ordinary = quote_is_safe(name) && !contains(name, '"') && !contains(name, '\\');
     struct buf *out = result_begin_for(name);
-    append(out, is_ordinary ? "" : "\"");
+    buf_append_text(out, is_ordinary ? "" : "\"");
     append_escaped(out, name);
-    append(out, is_ordinary ? "" : "\"");
+    buf_append_text(out, is_ordinary ? "" : "\"");
     return result_end(out);
 }
 
@@ -217,7 +212,7 @@ void quote_append_json(struct buf *out, struct slice encoded)
         } else {
             char escaped[16];
             snprintf(escaped, sizeof escaped, "\\u%04x", character);
-            append(out, escaped);
+            buf_append_text(out, escaped);
         }
     }
 }
@@ -260,26 +255,26 @@ static void append_shell_escapes(struct buf *out, struct slice name)
 static const char *shell_word(const char *prefix, struct slice name)
 {
     struct buf *out = result_begin_for(name);
-    append(out, prefix);
+    buf_append_text(out, prefix);
     if (contains(name, '\0')) {
-        append(out, "\"${name_with_NUL?}\"");
+        buf_append_text(out, "\"${name_with_NUL?}\"");
     } else if (is_plain_word(name)) {
         buf_append(out, name.data, name.size);
     } else if (quote_is_safe(name)) {
-        append(out, "'");
+        buf_append_text(out, "'");
         for (size_t at = 0; at < name.size; at++) {
             if (name.data[at] == '\'')
-                append(out, "'\\''");
+                buf_append_text(out, "'\\''");
             else
                 buf_append(out, name.data + at, 1);
         }
-        append(out, "'");
+        buf_append_text(out, "'");
     } else {
         /* A command substitution would drop a newline at the end. */
         bool ends_line = name.data[name.size - 1] == '\n';
-        append(out, ends_line ? "$'" : "\"$(printf '");
+        buf_append_text(out, ends_line ? "$'" : "\"$(printf '");
         append_shell_escapes(out, name);
-        append(out, ends_line ? "'" : "')\"");
+        buf_append_text(out, ends_line ? "'" : "')\"");
     }
     return result_end(out);
 }

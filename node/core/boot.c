@@ -6,6 +6,7 @@
  * is answered; greet the members, which know whether the directory was set back; then start the
  * modules. A node that stores nothing begins with the last step. */
 #include "core/check/check.h"
+#include "rules/key.h"
 #include "core/history/history.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
@@ -342,12 +343,6 @@ static void read_indexes(struct core *core)
 
 /* ---- step 1: the node's own state, each pair to its module ---- */
 
-static bool has_prefix(struct slice key, const char *prefix)
-{
-    size_t size = strlen(prefix);
-    return key.size >= size && memcmp(key.data, prefix, size) == 0;
-}
-
 static void take_summary(struct boot *boot, struct slice key, struct slice value)
 {
     buf_append(&boot->summary, value.data, value.size);
@@ -376,7 +371,7 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         forks_restore(core, key, value);
     else if (slice_equal(key, slice_str(META_GONE)))
         gone_restore(core, value);
-    else if (has_prefix(key, "layout"))
+    else if (key_has_prefix(key, "layout"))
         views_restore(core, key, value);
     else if (slice_equal(key, slice_str("changes")))
         move_restore(core, value);
@@ -392,7 +387,7 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         lost_data_restore(core, value);
     else if (slice_equal(key, slice_str(META_LOST_UNSHARED)))
         lost_sharing_restore(core, value);
-    else if (has_prefix(key, META_DROPPED))
+    else if (key_has_prefix(key, META_DROPPED))
         lost_data_restore_dropped(core, key);
     else if (slice_equal(key, slice_str(META_INITIAL_COPY)))
         initial_copy_restore(core, value);
@@ -404,19 +399,19 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         scrub_restore(core, value);
     else if (slice_equal(key, slice_str(META_SWEPT)))
         return retire_sweep_restore(core, value);
-    else if (has_prefix(key, "session/"))
+    else if (key_has_prefix(key, "session/"))
         retire_restore(core, key, value);
-    else if (has_prefix(key, META_SUMMARY))
+    else if (key_has_prefix(key, META_SUMMARY))
         take_summary(boot, key, value);
-    else if (has_prefix(key, META_RETAINED_V4))
+    else if (key_has_prefix(key, META_RETAINED_V4))
         retained_restore(core, key, value);
-    else if (has_prefix(key, META_UNSETTLED))
+    else if (key_has_prefix(key, META_UNSETTLED))
         unsettled_restore(core, key);
     else if (slice_equal(key, slice_str(META_AUDITED)))
         audited_restore(core, value);
     else if (slice_equal(key, slice_str(META_SNAPSHOT_CLOCK)))
         snapshot_clock_restore(core, value);
-    else if (has_prefix(key, "history"))
+    else if (key_has_prefix(key, "history"))
         history_restore(core, key, value);
     return true;
 }
@@ -506,7 +501,7 @@ const char *const core_start_prefixes[] = {META_BOOT, META_IDENTITY, "layout", N
 bool core_start_keeps(struct slice key)
 {
     return slice_equal(key, slice_str(META_IDENTITY)) || slice_equal(key, slice_str(META_BOOT)) ||
-           has_prefix(key, "layout");
+           key_has_prefix(key, "layout");
 }
 
 static struct slice kept_identity(const struct core *core)
@@ -523,7 +518,7 @@ static void restore_start(struct core *core)
     for (int pass = 0; pass < 2; pass++)
         for (size_t i = 0; i < core->config.start_count; i++) {
             const struct scan_pair *pair = &core->config.start[i];
-            if (has_prefix(pair->key, "layout/") != (pass == 0))
+            if (key_has_prefix(pair->key, "layout/") != (pass == 0))
                 continue;
             restore_pair(core, pair->key, pair->value);
             batch_put(&core->boot->restored, TOYSTORE_META, pair->key, pair->value);

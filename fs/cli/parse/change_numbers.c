@@ -7,11 +7,6 @@
 
 #include <stdlib.h>
 
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* Ends `text` before the last `separator`, and returns what followed that, or NULL. */
 static char *cut_last(char *text, const char *separator)
 {
@@ -53,12 +48,12 @@ struct change_numbers change_numbers_parse(struct slice description)
     char *subject = base_string(description), *value = cut_last(subject, " to ");
     if (value == NULL)
         numbers.kind = CHANGE_SETS_NO_NUMBER;
-    else if (begins_with(subject, "set the quota of ") && parse_quota(value, &numbers))
+    else if (starts_with(subject, "set the quota of ") && parse_quota(value, &numbers))
         numbers.kind = CHANGE_SETS_QUOTA;
-    else if (begins_with(subject, "set history-limit") && size_parse(value, &numbers.bytes) == NULL)
+    else if (starts_with(subject, "set history-limit") && size_parse(value, &numbers.bytes) == NULL)
         numbers.kind = CHANGE_SETS_SIZE;
-    else if ((begins_with(subject, "set backup-interval") ||
-              begins_with(subject, "set mirror-interval")) &&
+    else if ((starts_with(subject, "set backup-interval") ||
+              starts_with(subject, "set mirror-interval")) &&
              parse_interval(value, &numbers.seconds))
         numbers.kind = CHANGE_SETS_INTERVAL;
     free(subject);

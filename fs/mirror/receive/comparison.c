@@ -84,9 +84,8 @@ static void note_change(struct comparison *comparison, const struct tree *tree, 
     for (char *at = path; *at; at++)
         if (iscntrl((unsigned char)*at))
             *at = '?';
-    if (asprintf(&comparison->changes[comparison->change_count - 1], "%s: %s on the receiver",
-                 *path ? quote_name(path) : "/", what) < 0)
-        abort();
+    comparison->changes[comparison->change_count - 1] =
+        base_format("%s: %s on the receiver", *path ? quote_name(path) : "/", what);
     free(path);
 }
 

@@ -56,19 +56,19 @@ static bool read_header(struct s3_head *head, const char *header, int64_t now_s,
 {
     const char *credential = NULL;
     struct slice part;
-    if (s3_starts_with(header, "AWS ") || s3_starts_with(header, "AWS4-ECDSA-"))
+    if (starts_with(header, "AWS ") || starts_with(header, "AWS4-ECDSA-"))
         return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
                               "This kind of signature is not supported; configure the client for "
                               "Signature Version 4 (" S3_V4_ALGORITHM ").");
-    if (!s3_starts_with(header, S3_V4_ALGORITHM " "))
+    if (!starts_with(header, S3_V4_ALGORITHM " "))
         return s3_refuse_with(head, S3_AUTHORIZATION_MALFORMED,
                               "The Authorization header must start with " S3_V4_ALGORITHM ".");
     for (header += strlen(S3_V4_ALGORITHM); s3_list_next(&header, ',', &part);) {
         const char *text = arena_string(&head->arena, part);
-        const char **field = s3_starts_with(text, "Credential=")      ? &credential
-                             : s3_starts_with(text, "SignedHeaders=") ? &claim->signed_headers
-                             : s3_starts_with(text, "Signature=")     ? &claim->signature
-                                                                      : NULL;
+        const char **field = starts_with(text, "Credential=")      ? &credential
+                             : starts_with(text, "SignedHeaders=") ? &claim->signed_headers
+                             : starts_with(text, "Signature=")     ? &claim->signature
+                                                                   : NULL;
         if (field == NULL || *field != NULL)
             return s3_refuse(head, S3_AUTHORIZATION_MALFORMED);
         *field = text + strcspn(text, "=") + 1;

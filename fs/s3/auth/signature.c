@@ -7,22 +7,17 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 
-static void add(struct buf *out, const char *text)
-{
-    buf_append(out, text, strlen(text));
-}
-
 static void add_line(struct buf *out, const char *text)
 {
-    add(out, text ? text : "");
-    add(out, "\n");
+    buf_append_text(out, text ? text : "");
+    buf_append_text(out, "\n");
 }
 
 static void add_hex(struct buf *out, const uint8_t bytes[S3_SHA256_SIZE])
 {
     char text[2 * S3_SHA256_SIZE + 1];
     s3_hex_encode(slice_of(bytes, S3_SHA256_SIZE), text);
-    add(out, text);
+    buf_append_text(out, text);
 }
 
 static struct s3_checksum hmac(enum s3_checksum_kind kind, struct slice key, struct slice text)
@@ -57,8 +52,8 @@ static void derive_key(const char *secret, const char *scope, uint8_t ret[S3_SHA
 {
     struct buf first = {0};
     struct s3_checksum mac;
-    add(&first, "AWS4");
-    add(&first, secret);
+    buf_append_text(&first, "AWS4");
+    buf_append_text(&first, secret);
     struct slice key = buf_slice(&first);
     for (int part = 0; part < 4; part++) {
         size_t size = strcspn(scope, "/");
@@ -97,7 +92,7 @@ static bool verify_part(struct s3_signer *signer, enum signed_part part,
     add_line(&text, signer->scope);
     if (part != REQUEST) {
         add_hex(&text, signer->previous);
-        add(&text, "\n");
+        buf_append_text(&text, "\n");
     }
     if (part == CHUNK)
         add_line(&text, S3_EMPTY_SHA256);
@@ -139,12 +134,12 @@ static void add_canonical_query(struct s3_head *head, struct buf *out)
     }
     sort_fields(&sorted);
     for (size_t i = 0; i < sorted.count; i++) {
-        add(out, i > 0 ? "&" : "");
-        add(out, sorted.items[i].name);
-        add(out, "=");
+        buf_append_text(out, i > 0 ? "&" : "");
+        buf_append_text(out, sorted.items[i].name);
+        buf_append_text(out, "=");
         s3_url_encode(slice_str(sorted.items[i].value), false, out);
     }
-    add(out, "\n");
+    buf_append_text(out, "\n");
 }
 
 /* Appends a header's value and a newline to `out`, with each run of blanks reduced to one space. */
@@ -156,7 +151,7 @@ static void add_canonical_value(const char *value, struct buf *out)
         buf_append(out, " ", blanks > 0);
         value += word + blanks;
     }
-    add(out, "\n");
+    buf_append_text(out, "\n");
 }
 
 /* Returns true if the signature must cover this header: host, and every x-amz-* except
@@ -165,7 +160,7 @@ static void add_canonical_value(const char *value, struct buf *out)
 static bool must_be_signed(const char *name)
 {
     return strcmp(name, "host") == 0 ||
-           (s3_starts_with(name, "x-amz-") && strcmp(name, "x-amz-content-sha256") != 0);
+           (starts_with(name, "x-amz-") && strcmp(name, "x-amz-content-sha256") != 0);
 }
 
 static bool add_canonical_headers(struct s3_head *head, const char *names, struct buf *out)
@@ -183,14 +178,14 @@ static bool add_canonical_headers(struct s3_head *head, const char *names, struc
                                   (int)min_size(name.size, 100), (const char *)name.data);
         is_signed[i] = true;
         buf_append(out, name.data, name.size);
-        add(out, ":");
+        buf_append_text(out, ":");
         add_canonical_value(headers->items[i].value, out);
     }
     for (size_t i = 0; i < headers->count; i++)
         if (!is_signed[i] && must_be_signed(headers->items[i].name))
             return s3_refuse_with(head, S3_ACCESS_DENIED, "The header %.100s must be signed.",
                                   headers->items[i].name);
-    add(out, "\n");
+    buf_append_text(out, "\n");
     add_line(out, names);
     return true;
 }
@@ -227,7 +222,7 @@ static bool verify_v4(struct s3_head *head, const struct s3_claim *claim, struct
     struct buf rest = {0};
     add_canonical_query(head, &rest);
     bool complete = add_canonical_headers(head, claim->signed_headers, &rest);
-    add(&rest, signed_payload(head, claim));
+    buf_append_text(&rest, signed_payload(head, claim));
     bool valid =
         complete &&
         (verify_v4_path(head, claim, head->raw_path, buf_slice(&rest), signer) ||
@@ -249,7 +244,7 @@ static bool v2_accepts(const char *secret, struct slice text, const char *signat
  * select a different kind of access. */
 static bool is_subresource(const char *name)
 {
-    return s3_is_subresource(name) || s3_starts_with(name, "response-");
+    return s3_is_subresource(name) || starts_with(name, "response-");
 }
 
 static bool add_v2_headers(struct s3_head *head, const struct s3_request *request, struct buf *out)
@@ -259,13 +254,13 @@ static bool add_v2_headers(struct s3_head *head, const struct s3_request *reques
         struct s3_field header = request->headers[i];
         if (strpbrk(header.name, ":\n") || strchr(header.value, '\n')) /* would pass for two */
             return false;
-        if (s3_starts_with(header.name, "x-amz-"))
+        if (starts_with(header.name, "x-amz-"))
             s3_fields_add(&sorted, &head->arena, header.name, header.value);
     }
     sort_fields(&sorted);
     for (size_t i = 0; i < sorted.count; i++) {
-        add(out, sorted.items[i].name);
-        add(out, ":");
+        buf_append_text(out, sorted.items[i].name);
+        buf_append_text(out, ":");
         add_line(out, sorted.items[i].value);
     }
     return true;
@@ -280,10 +275,10 @@ static void add_v2_subresources(struct s3_head *head, struct buf *out)
                           head->query.items[i].value);
     sort_fields(&sorted);
     for (size_t i = 0; i < sorted.count; i++) {
-        add(out, i > 0 ? "&" : "?");
-        add(out, sorted.items[i].name);
-        add(out, sorted.items[i].value[0] ? "=" : "");
-        add(out, sorted.items[i].value);
+        buf_append_text(out, i > 0 ? "&" : "?");
+        buf_append_text(out, sorted.items[i].name);
+        buf_append_text(out, sorted.items[i].value[0] ? "=" : "");
+        buf_append_text(out, sorted.items[i].value);
     }
 }
 
@@ -297,10 +292,10 @@ static bool verify_v2_path(struct s3_head *head, const struct s3_request *reques
     add_line(&text, claim->time);
     bool valid = add_v2_headers(head, request, &text);
     if (request->virtual_host) {
-        add(&text, "/");
-        add(&text, request->bucket);
+        buf_append_text(&text, "/");
+        buf_append_text(&text, request->bucket);
     }
-    add(&text, path);
+    buf_append_text(&text, path);
     add_v2_subresources(head, &text);
     valid = valid && v2_accepts(secret, buf_slice(&text), claim->signature);
     buf_free(&text);

@@ -9,14 +9,6 @@ static bool is_named(const struct s3_element *element, const char *name)
     return strcmp(element->name, name) == 0;
 }
 
-static bool is_one_of(const char *text, const char *const *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(text, words[i]) == 0)
-            return true;
-    return false;
-}
-
 /* Returns true if `text` is safe as a list item in a header: not empty, printable ASCII without
  * spaces or commas, and with at most `stars_max` asterisks. */
 static bool is_word(const char *text, size_t stars_max)
@@ -36,7 +28,7 @@ static const char *check_part(const struct s3_element *part)
     static const char *const methods[] = {"GET", "HEAD", "PUT", "POST", "DELETE"};
     uint64_t seconds;
     if (is_named(part, "AllowedMethod"))
-        return is_one_of(part->text, methods, ARRAY_COUNT(methods))
+        return text_is_among(part->text, methods, ARRAY_COUNT(methods))
                    ? NULL
                    : "An AllowedMethod must be GET, HEAD, PUT, POST or DELETE.";
     if (is_named(part, "AllowedOrigin") || is_named(part, "AllowedHeader") ||

@@ -40,11 +40,6 @@ static const char *field(const struct post *post, const char *name)
     return s3_field_find(post->fields, post->count, name);
 }
 
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 /* ---- admission. A function that returns false has ended the request. ---- */
 
 static bool check(struct post *post, enum s3_error error)

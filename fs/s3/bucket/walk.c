@@ -60,11 +60,6 @@ struct walk {
 
 static void walk_run(struct walk *walk);
 
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 static bool lists_buckets(const struct walk *walk)
 {
     return walk->request->bucket == NULL;

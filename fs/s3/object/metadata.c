@@ -33,10 +33,7 @@ static const char *after(const char *text, const char *prefix)
 
 static bool is_content_header(const char *name)
 {
-    for (size_t i = 0; name && i < ARRAY_COUNT(content_headers); i++)
-        if (strcmp(name, content_headers[i]) == 0)
-            return true;
-    return false;
+    return name && text_is_among(name, content_headers, ARRAY_COUNT(content_headers));
 }
 
 static bool is_header_name(const char *name)

@@ -5,8 +5,8 @@
 
 static bool is_inside(const char *bucket, const char *key)
 {
-    return strcmp(bucket, "b") == 0 && key &&
-           (strcmp(key, "in") == 0 || s3_starts_with(key, "in/")) && strstr(key, "/../") == NULL;
+    return strcmp(bucket, "b") == 0 && key && (strcmp(key, "in") == 0 || starts_with(key, "in/")) &&
+           strstr(key, "/../") == NULL;
 }
 
 /* A key for b/in reaches no object outside, and a read-only key changes nothing. */
