@@ -61,18 +61,13 @@ static struct cluster_report *ask_each_member(struct remote *remote, struct stat
     return cluster;
 }
 
-static void records_on_read(void *arg)
-{
-    *(bool *)arg = true;
-}
-
 /* The node notes the record of losses as it reads it, so its next status report is current. Returns
  * false if the connection is lost. */
 static bool read_records(struct remote *remote, struct verdict_records *records)
 {
     bool is_read = false;
     return *remote_error(remote) == '\0' &&
-           verdict_records_read(records, remote_face(remote), patience_ms(), records_on_read,
+           verdict_records_read(records, remote_face(remote), patience_ms(), remote_set_flag,
                                 &is_read) &&
            remote_run(remote, &is_read);
 }

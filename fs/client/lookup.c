@@ -15,15 +15,10 @@ struct vfs *lookup_vfs_open(struct store_client *client)
                                         .timeout_ms = QUORUM_TIMEOUT_MS});
 }
 
-static void lookup_on_vfs_freed(void *arg)
-{
-    *(bool *)arg = true;
-}
-
 void lookup_vfs_close(struct store_client *client, struct vfs *vfs)
 {
     bool freed = false;
-    vfs_free(vfs, lookup_on_vfs_freed, &freed);
+    vfs_free(vfs, remote_set_flag, &freed);
     remote_run(client->remote, &freed); /* only directory times and cleanup depend on it */
 }
 

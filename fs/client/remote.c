@@ -558,3 +558,8 @@ void remote_close(struct remote *remote)
     close(remote->fd);
     free(remote);
 }
+
+void remote_set_flag(void *finished)
+{
+    *(bool *)finished = true;
+}

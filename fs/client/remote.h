@@ -81,6 +81,7 @@ enum toystore_status remote_log(struct remote *remote, const struct log_request 
 
 /* Moves bytes and fires timers until *finished. False: the connection is lost. */
 bool remote_run(struct remote *remote, const bool *finished);
+void remote_set_flag(void *finished); /* a callback that ends such a wait */
 /* A descriptor that is read while the connection is served. */
 struct remote_source {
     int fd; /* negative: none for now; the callback may change it */

@@ -12,11 +12,6 @@ const unsigned directory_time_lag_ms = TOUCH_DELAY_MS + 100;
 
 enum { TIMEOUTS_MAX = 3, SLOW_MS = 1000 };
 
-static void set_flag(void *arg)
-{
-    *(bool *)arg = true;
-}
-
 bool store_io_run(struct store_io *io, const bool *done)
 {
     if (!*done && io->state != STORE_IO_DISCONNECTED && !remote_run(io->remote, done))
@@ -52,7 +47,7 @@ bool store_io_close(struct store_io *io)
     bool freed = false;
     overlay_close(io);
     if (io->state != STORE_IO_DISCONNECTED)
-        vfs_free(io->vfs, set_flag, &freed);
+        vfs_free(io->vfs, remote_set_flag, &freed);
     return store_io_run(io, &freed);
 }
 
@@ -94,7 +89,7 @@ void store_io_sleep(struct store_io *io, unsigned ms)
 {
     struct store_face face = remote_face(io->remote);
     bool over = false;
-    face.after(face.arg, ms, set_flag, &over);
+    face.after(face.arg, ms, remote_set_flag, &over);
     store_io_run(io, &over);
 }
 

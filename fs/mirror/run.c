@@ -93,15 +93,10 @@ void run_until(const struct run *run, const bool *done)
         run_stop_disconnected(run->client);
 }
 
-static void sleep_on_timer(void *arg)
-{
-    *(bool *)arg = true;
-}
-
 void run_sleep(const struct run *run, unsigned ms)
 {
     struct store_face face = remote_face(run->client->remote);
     bool over = false;
-    face.after(face.arg, ms, sleep_on_timer, &over);
+    face.after(face.arg, ms, remote_set_flag, &over);
     run_until(run, &over);
 }

@@ -308,6 +308,17 @@ void vfs_call_start_restartable(struct vfs_call *call, vfs_step_fn *first, bool 
     vfs_call_start(call, writes && call->vfs->config.snapshot ? refuse_write : first);
 }
 
+static void walk_to_path(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, call->at_path);
+}
+
+void vfs_call_start_at_path(struct vfs_call *call, vfs_step_fn *found, bool writes)
+{
+    call->at_path = found;
+    vfs_call_start_restartable(call, walk_to_path, writes);
+}
+
 static void root_on_untouched(void *arg, int error)
 {
     (void)arg;

@@ -274,18 +274,13 @@ static void set_on_walked(struct vfs_call *call)
     vfs_attributes_apply(call, call->node, NULL, &set->attributes, set_on_applied);
 }
 
-static void set_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, set_on_walked);
-}
-
 void vfs_set(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes *attributes,
              vfs_done_fn *done, void *arg)
 {
     struct set_call *set = base_alloc(sizeof *set);
     vfs_call_init(&set->call, NULL, vfs, path, done, arg);
     set->attributes = vfs_attributes_copy(&set->call, attributes);
-    vfs_call_start_restartable(&set->call, set_start, true);
+    vfs_call_start_at_path(&set->call, set_on_walked, true);
 }
 
 /* ---- vfs_set_default_access() ---- */
@@ -320,12 +315,7 @@ static void default_on_walked(struct vfs_call *call)
         vfs_prepare_directory(call, default_on_prepared);
 }
 
-static void default_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, default_on_walked);
-}
-
 void vfs_set_default_access(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), default_start, true);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), default_on_walked, true);
 }

@@ -55,14 +55,9 @@ static void edit_on_walked(struct vfs_call *call)
         vfs_finish(call, -EINVAL);
 }
 
-static void edit_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, edit_on_walked);
-}
-
 void vfs_edit(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), edit_start, true);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), edit_on_walked, true);
 }
 
 /* ---- changing ---- */

@@ -138,17 +138,12 @@ static void inspect_on_walked(struct vfs_call *call)
         inode_revalidate_attr(inode, 0, inspect_on_revalidated, call);
 }
 
-static void inspect_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, inspect_on_walked);
-}
-
 static void inspect(struct inspection wanted, struct vfs *vfs, struct vfs_path path,
                     vfs_done_fn *done, void *arg)
 {
     struct inspection *inspection = base_copy(&wanted, sizeof wanted);
     vfs_call_init(&inspection->call, NULL, vfs, path, done, arg);
-    vfs_call_start_restartable(&inspection->call, inspect_start, false);
+    vfs_call_start_at_path(&inspection->call, inspect_on_walked, false);
 }
 
 void vfs_inspect(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)

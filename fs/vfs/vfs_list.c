@@ -215,11 +215,6 @@ static void list_on_walked(struct vfs_call *call)
         vfs_finish(call, -ENOTDIR);
 }
 
-static void list_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, list_on_walked);
-}
-
 void vfs_list(struct vfs *vfs, struct vfs_path path, uint64_t after, enum vfs_list_detail detail,
               vfs_done_fn *done, void *arg)
 {
@@ -228,5 +223,5 @@ void vfs_list(struct vfs *vfs, struct vfs_path path, uint64_t after, enum vfs_li
     page->after = after;
     page->detail = detail;
     page->caller.pid = ++vfs->listings | 1U << 31; /* never 0 */
-    vfs_call_start_restartable(&page->call, list_start, false);
+    vfs_call_start_at_path(&page->call, list_on_walked, false);
 }

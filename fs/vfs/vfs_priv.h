@@ -126,6 +126,7 @@ struct vfs_call {
     struct vfs_result result;
     struct vfs_marks marks;
     bool writes;
+    vfs_step_fn *at_path; /* see vfs_call_start_at_path() */
     vfs_step_fn *restart; /* after a race with another client; NULL: the race is an error */
     unsigned tries;
     unsigned rounds;     /* see vfs_trampoline() */
@@ -157,6 +158,8 @@ void vfs_call_start(struct vfs_call *call, vfs_step_fn *first);
 /* Starts a call by running `first`, which runs again if the call is restarted after a race.
  * `writes` says that the call changes the store; on a snapshot it then fails with -EROFS. */
 void vfs_call_start_restartable(struct vfs_call *call, vfs_step_fn *first, bool writes);
+/* Like vfs_call_start_restartable(), but each attempt first resolves the path, which must exist. */
+void vfs_call_start_at_path(struct vfs_call *call, vfs_step_fn *found, bool writes);
 /* Ends the call with `outcome` (0: success) and delivers its result. Restarts the call instead
  * after VFS_AGAIN, and if possible after -ESTALE from a race with another client. */
 void vfs_finish(struct vfs_call *call, int outcome);

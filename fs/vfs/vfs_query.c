@@ -1,12 +1,6 @@
 /* Calls that read metadata: resolve, stat, readlink and extended attributes. */
 #include "vfs/vfs_priv.h"
 
-static void query_start(struct vfs *vfs, struct vfs_path path, vfs_step_fn *first,
-                        vfs_done_fn *done, void *arg)
-{
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), first, false);
-}
-
 static void set_bytes(struct vfs_call *call, struct slice bytes)
 {
     call->result.bytes = slice_of(vfs_text(call, bytes), bytes.size);
@@ -29,7 +23,7 @@ static void resolve_start(struct vfs_call *call)
 
 void vfs_resolve(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    query_start(vfs, path, resolve_start, done, arg);
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), resolve_start, false);
 }
 
 /* ---- stat ---- */
@@ -52,14 +46,9 @@ static void stat_on_walked(struct vfs_call *call)
     fs_getattr(call->vfs->fs, call->node->id, 0, stat_on_attributes, call);
 }
 
-static void stat_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, stat_on_walked);
-}
-
 void vfs_stat(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    query_start(vfs, path, stat_start, done, arg);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), stat_on_walked, false);
 }
 
 /* ---- readlink ---- */
@@ -82,14 +71,9 @@ static void readlink_on_walked(struct vfs_call *call)
         vfs_finish(call, -EINVAL);
 }
 
-static void readlink_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, readlink_on_walked);
-}
-
 void vfs_readlink(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    query_start(vfs, path, readlink_start, done, arg);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), readlink_on_walked, false);
 }
 
 /* ---- extended attributes ---- */
@@ -161,14 +145,9 @@ static void xattrs_on_walked(struct vfs_call *call)
         fs_listxattr(call->vfs->fs, call->node->id, xattrs_on_names, call);
 }
 
-static void xattrs_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, xattrs_on_walked);
-}
-
 void vfs_xattrs(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
     struct xattrs_call *query = base_alloc(sizeof *query);
     vfs_call_init(&query->call, NULL, vfs, path, done, arg);
-    vfs_call_start_restartable(&query->call, xattrs_start, false);
+    vfs_call_start_at_path(&query->call, xattrs_on_walked, false);
 }

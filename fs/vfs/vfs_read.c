@@ -71,14 +71,9 @@ static void open_on_walked(struct vfs_call *call)
         vfs_finish(call, kind == S_IFDIR ? -EISDIR : kind == S_IFLNK ? -ELOOP : -ENXIO);
 }
 
-static void open_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, open_on_walked);
-}
-
 void vfs_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), open_start, false);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), open_on_walked, false);
 }
 
 /* ---- read and seek ---- */

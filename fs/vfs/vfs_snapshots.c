@@ -64,20 +64,10 @@ static void turn_off_on_walked(struct vfs_call *call)
     set_store(call, SNAPSHOTS_OFF);
 }
 
-static void turn_on_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, turn_on_on_walked);
-}
-
-static void turn_off_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, turn_off_on_walked);
-}
-
 void vfs_set_snapshots(struct vfs *vfs, struct vfs_path path, bool on, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg),
-                               on ? turn_on_start : turn_off_start, true);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg),
+                           on ? turn_on_on_walked : turn_off_on_walked, true);
 }
 
 static void staging_on_walked(struct vfs_call *call)
@@ -85,14 +75,9 @@ static void staging_on_walked(struct vfs_call *call)
     set_store(call, SNAPSHOTS_STAGING);
 }
 
-static void staging_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, staging_on_walked);
-}
-
 void vfs_set_staging(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), staging_start, true);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), staging_on_walked, true);
 }
 
 /* ---- staged files ---- */

@@ -63,11 +63,6 @@ static void rename_on_walked(struct vfs_call *call)
         rename_now(call);
 }
 
-static void rename_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, rename_on_walked);
-}
-
 static void rename_release(struct vfs_call *call)
 {
     vfs_node_unref(rename_of(call)->to_dir);
@@ -82,7 +77,7 @@ static void rename_with(struct vfs *vfs, struct vfs_path from, struct vfs_path t
     move->to_dir = vfs_node_ref(to.at ? to.at : &vfs->root);
     move->to_name = vfs_text(&move->call, slice_str(to.text));
     move->flags = flags;
-    vfs_call_start_restartable(&move->call, rename_start, true);
+    vfs_call_start_at_path(&move->call, rename_on_walked, true);
 }
 
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
@@ -126,14 +121,9 @@ static void update_on_walked(struct vfs_call *call)
         vfs_finish(call, -EINVAL);
 }
 
-static void update_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, update_on_walked);
-}
-
 void vfs_update(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), update_start, true);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), update_on_walked, true);
 }
 
 struct checkpoint_call {

@@ -32,14 +32,9 @@ static void check_on_walked(struct vfs_call *call)
     bucket_guard_check(call->vfs->fs, inode_key(inode), &inode->seen, check_on_checked, call);
 }
 
-static void check_start(struct vfs_call *call)
-{
-    vfs_walk(call, VFS_WALK_EXISTS, check_on_walked);
-}
-
 void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), check_start, false);
+    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), check_on_walked, false);
 }
 
 /* ---- vfs_move_to_trash() ---- */

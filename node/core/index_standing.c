@@ -7,14 +7,6 @@
 #include "core/view/view.h"
 #include "rules/recovery.h"
 
-static bool is_recovering(const struct core *core)
-{
-    for (uint32_t i = 0; i < view_partition_count(core); i++)
-        if (view_mute(core, i))
-            return true;
-    return false;
-}
-
 /* Returns true if a partition is recovering from a rollback. Unlike progress_is_behind(), this
  * stays true after a restart. */
 static bool recovers_from_rollback(struct core *core)
@@ -48,7 +40,7 @@ enum index_standing index_standing(struct core *core)
 {
     if (!core->started || view_newest(core) == NULL)
         return INDEX_UNCONFIRMED;
-    if (is_recovering(core))
+    if (view_any_recovering(core))
         return recovers_from_rollback(core) ? INDEX_SET_BACK : INDEX_UNCONFIRMED;
     /* A node outside the ring gets no heads back, but may have had bodies to hand over. */
     if (!core_is_replicated(core) || layout_find(view_newest(core), core->id) == NULL)

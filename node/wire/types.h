@@ -222,4 +222,14 @@ static inline struct toystore_op op_to_public(struct op_id id)
     return op;
 }
 
+static inline struct slice session_slice(const struct session *session)
+{
+    return slice_of(session->bytes, SESSION_SIZE);
+}
+
+static inline bool view_equal(const struct view *a, const struct view *b)
+{
+    return a->oldest == b->oldest && a->newest == b->newest && a->epoch == b->epoch;
+}
+
 #endif

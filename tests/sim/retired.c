@@ -45,11 +45,6 @@ static uint64_t when(const struct map *map, struct slice key)
     return time ? time - 1 : UINT64_MAX;
 }
 
-static struct slice session_slice(const struct session *session)
-{
-    return slice_of(session->bytes, SESSION_SIZE);
-}
-
 /* ---- the plan ---- */
 
 bool retired_drawn(const struct sim *sim)

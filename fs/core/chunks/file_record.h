@@ -28,12 +28,7 @@
 #include "base/buf.h"
 #include "wire/file_pieces.h"
 
-enum {
-    RECORD_EXTENTS_MAX = 64,
-    RECORD_PAGES_MAX = FILE_PAGES_MAX,
-    RECORD_NAMES_MAX = FILE_NAMES_MAX,
-    EXTENT_SIZE = FILE_EXTENT_SIZE
-};
+enum { RECORD_EXTENTS_MAX = 64, RECORD_PAGES_MAX = FILE_PAGES_MAX };
 
 /* A record as it stands in the store. Names, patches and extended attributes borrow from what it
  * was decoded from. Whoever puts a version over another keeps names, sure_count and xattrs of that

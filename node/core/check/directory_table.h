@@ -14,7 +14,6 @@
 /* Bit i is snapshot i of the check's settings. */
 __extension__ typedef unsigned __int128 view_set;
 #define VIEW_LIVE ((view_set)1 << 127)
-#define VIEWS_ALL (~(view_set)0)
 
 enum edge_role {
     EDGE_NAME,

@@ -26,11 +26,6 @@ static struct slice name_of(const struct hash128 *name)
     return slice_of(name->bytes, sizeof name->bytes);
 }
 
-static struct slice session_of(const struct session *session)
-{
-    return slice_of(session->bytes, SESSION_SIZE);
-}
-
 static struct last_put *last_find(const struct core *core, struct slice line)
 {
     struct hash128 name = hash128(line);
@@ -60,7 +55,7 @@ static void forget_oldest(struct coord *coord)
 {
     const struct last_put *oldest = container_of(coord->last_order.next, struct last_put, link);
     if (coord->last_forgotten.count < FORGOTTEN_MAX)
-        map_put(&coord->last_forgotten, session_of(&oldest->session), coord);
+        map_put(&coord->last_forgotten, session_slice(&oldest->session), coord);
     drop_oldest(coord);
 }
 

@@ -141,11 +141,6 @@ void coord_sloppy(struct core *core, const struct toystore_request *request,
                   const struct retry *retry, unsigned deadline_ms, ask_done_fn *done,
                   uint64_t handle);
 
-/* ---- coord_old_versions.c ---- */
-
-/* What is kept now, as far as this node knows; without copies. */
-void past_rules_of(const struct core *core, struct old_version_rules *ret);
-
 /* At an owner: reads all owners and stores the merge where it is missing; nobody waits. */
 void coord_get_repair(struct core *core, struct slice key);
 

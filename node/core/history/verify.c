@@ -18,15 +18,6 @@ void verify_free(struct verify *verify)
     blob_unref(&verify->after);
 }
 
-/* A recovering node may have lost entries together with their writes. */
-static bool is_recovering(const struct core *core)
-{
-    for (uint32_t partition = 0; partition < view_partition_count(core); partition++)
-        if (view_mute(core, partition))
-            return true;
-    return false;
-}
-
 static void walk_on_rows(struct core *core, const struct core_event *event, struct resume resume);
 
 static void walk_scan(struct core *core)
@@ -48,7 +39,7 @@ static void walk_begin(struct core *core)
         struct history_call *call = container_of(link, struct history_call, link);
         verify->mark = call->mark;
         verify->is_walking = true;
-        if (is_recovering(core))
+        if (view_any_recovering(core))
             barrier_answer(core, call, TOYSTORE_MUTE, (struct obstacle){0});
         else
             list_push_back(&verify->waiting, link);

@@ -218,11 +218,6 @@ static void send_on_loaded(struct core *core, struct replica_work *work)
              SYNC_TIMEOUT_MS, send_on_reply, page->number, work->index);
 }
 
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 static void sync_on_done(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct verify_page *page = page_find(core, handle >> 32);
@@ -273,7 +268,7 @@ static void page_repair(struct core *core, struct verify_page *page)
                 continue;
             key->copies[n].record = SENDING;
             page->repairs++;
-            replica_read(core, key->entry.key, only_read, send_on_loaded, page->number,
+            replica_read(core, key->entry.key, replica_no_change, send_on_loaded, page->number,
                          i * page->node_count + n);
         }
         if (lacking && !key->syncing && !ballot_none(&key->ballot))
@@ -372,7 +367,7 @@ static void page_load_next(struct core *core, struct verify_page *page)
     if (page->loads_begun == page->key_count)
         return;
     size_t i = page->loads_begun++;
-    replica_read(core, page->keys[i].entry.key, only_read, page_on_loaded, page->number, i);
+    replica_read(core, page->keys[i].entry.key, replica_no_change, page_on_loaded, page->number, i);
 }
 
 static void page_on_turn(struct core *core, struct pace_step *step)

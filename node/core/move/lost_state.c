@@ -135,12 +135,6 @@ static void drop_if_corrupt(struct core *core, struct replica_work *work)
     work->drop = work->damaged;
 }
 
-static void drop_on_done(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
 void move_on_damage(struct core *core, struct slice key)
 {
     uint32_t number = view_partition_of(core, key);
@@ -149,7 +143,7 @@ void move_on_damage(struct core *core, struct slice key)
         /* A layout that is known here was chosen; nobody asks for its key any more. One that is
          * not yet chosen stays UNKNOWN until the others have chosen it. */
         if (layout <= view_newest(core)->number)
-            replica_run(core, key, drop_if_corrupt, drop_on_done, 0, 0);
+            replica_run(core, key, drop_if_corrupt, replica_no_change, 0, 0);
         return;
     }
     if (core->move->damaged.count < DAMAGED_MAX && map_get(&core->move->damaged, key) == NULL) {

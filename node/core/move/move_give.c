@@ -140,12 +140,6 @@ static void send_key(struct core *core, const struct give *give, struct give_key
              item->self, 0);
 }
 
-static void read_only(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
 static bool is_tombstone(const struct record *record)
 {
     return record->has_register && record->reg.version.kind == TOYSTORE_TOMBSTONE;
@@ -218,7 +212,7 @@ static void differs(struct core *core, uint64_t sync, uint64_t attempt, struct s
     }
     item->sync = sync;
     item->theirs = blob_copy(theirs);
-    replica_run(core, blob_slice(item->key), read_only, key_read, item->self, 0);
+    replica_run(core, blob_slice(item->key), replica_no_change, key_read, item->self, 0);
 }
 
 /* ---- one partition ---- */

@@ -86,11 +86,6 @@ static void page_continue(struct core *core)
     disk_commit(core, &batch, true, resume_to(page_on_committed, 0, 0));
 }
 
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 /* Ends the conversion of one chunk, marks the page as failed if the chunk was not converted, and
  * commits the page after its last chunk. A corrupt chunk does not hold up the conversion: its
  * repair stores a head and a body. */
@@ -116,7 +111,7 @@ static void page_on_scanned(struct core *core, const struct core_event *event, s
         if (!token_decode(event->pairs[i].value, &digest, &key) || !key_is_immutable(key))
             continue;
         convert->open++;
-        replica_run_immutable(core, key, &nothing, only_read, chunk_on_done, 0, 0);
+        replica_run_immutable(core, key, &nothing, replica_no_change, chunk_on_done, 0, 0);
     }
     convert->page = event->status != 0                     ? PAGE_FAILED
                     : event->more || i < event->pair_count ? PAGE_MORE

@@ -23,11 +23,6 @@ static uint64_t id_of_body(struct slice key, struct slice head)
     return id;
 }
 
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 static void fill_on_store(struct core *core, struct replica_work *work)
 {
     (void)work;
@@ -219,6 +214,6 @@ static void fill_on_head(struct core *core, struct replica_work *work)
 void fill_fetch(struct core *core, struct fill *fill)
 {
     static const struct replica_incoming listed = {.listed = true, .background = true};
-    replica_run_immutable(core, blob_slice(fill->key), &listed, only_read, fill_on_head,
+    replica_run_immutable(core, blob_slice(fill->key), &listed, replica_no_change, fill_on_head,
                           fill->handle, 0);
 }

@@ -278,12 +278,6 @@ static bool known_chosen(struct core *core, struct replica_work *work)
                              &record.reg.ballot);
 }
 
-static void read_work(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
 /* Defers a hint whose record is large to the pass for large values, which reads it again. Returns
  * true if the hint was deferred. */
 static bool defer_if_large(struct hint_lane *lane, const struct replica_work *work)
@@ -382,7 +376,7 @@ static void parcel_on_turn(struct core *core, struct pace_step *step)
 {
     struct hint_parcel *parcel = container_of(step, struct hint_parcel, step);
     for (unsigned i = 0; i < parcel->count; i++)
-        replica_run_raw(core, blob_slice(parcel->sends[i].key), read_work, read_on_done,
+        replica_run_raw(core, blob_slice(parcel->sends[i].key), replica_no_change, read_on_done,
                         parcel->handle, i);
 }
 

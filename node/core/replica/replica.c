@@ -443,3 +443,8 @@ static void replica_loaded(struct core *core, const struct core_event *event, st
         replica_finish(core, op, -EIO);
     }
 }
+
+void replica_no_change(struct core *core, struct replica_work *work)
+{
+    (void)core, (void)work;
+}

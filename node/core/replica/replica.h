@@ -66,6 +66,7 @@ struct replica_work {
     uint64_t handle, index;
 };
 typedef void replica_work_fn(struct core *core, struct replica_work *work);
+replica_work_fn replica_no_change; /* does nothing, so the operation only reads the entry */
 void replica_run(struct core *core, struct slice key, replica_work_fn *work, replica_work_fn *done,
                  uint64_t handle, uint64_t index);
 /* What the record shows is going to change, on behalf of `writer` (sequence 0: of nobody that is

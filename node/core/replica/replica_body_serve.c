@@ -196,11 +196,6 @@ static void body_on_loaded(struct core *core, const struct core_event *event, st
     body_reply(core, request, status, blob_slice(event->bytes));
 }
 
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 /* After a rollback, the disks may have the body of a head that the recovery has yet to bring. */
 static bool is_recovering(const struct core *core, struct slice key)
 {
@@ -235,7 +230,7 @@ static bool is_chunk_key(struct slice key)
 static void body_on_turn(struct core *core, struct pace_step *step)
 {
     struct replica_request *request = container_of(step, struct replica_request, step);
-    replica_read(core, request->key, only_read, body_on_record, request->handle, 0);
+    replica_read(core, request->key, replica_no_change, body_on_record, request->handle, 0);
 }
 
 void replica_serve_body(struct core *core, const struct rpc_request *request)

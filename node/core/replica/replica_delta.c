@@ -47,11 +47,6 @@ static void dispatch_in_turn(struct core *core, struct replica_work *read,
     list_push_back(op->link.next, added); /* before the read's successor */
 }
 
-static void leave_unchanged(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 static void delta_on_base_read(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
@@ -91,5 +86,5 @@ void replica_handle_delta(struct core *core, const struct rpc_request *request)
     own->method = wire_method_find(delta.method);
     own->delta = delta;
     own->session = request->session;
-    replica_run_raw(core, delta.base_key, leave_unchanged, delta_on_base_read, own->handle, 0);
+    replica_run_raw(core, delta.base_key, replica_no_change, delta_on_base_read, own->handle, 0);
 }

@@ -69,11 +69,6 @@ static enum durable_result register_result(struct core *core, struct replica_wor
     return has ? DURABLE_HAS : DURABLE_LACKS;
 }
 
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 static void durable_next_key(struct core *core, struct replica_request *request);
 static void durable_on_turn(struct core *core, struct pace_step *step);
 
@@ -105,9 +100,10 @@ static void durable_next_key(struct core *core, struct replica_request *request)
     uint32_t i = request->begun++;
     struct slice key = request->durable_items[i].key;
     if (key_is_immutable(key))
-        replica_run_immutable(core, key, &synced, only_read, durable_on_key, request->handle, i);
+        replica_run_immutable(core, key, &synced, replica_no_change, durable_on_key,
+                              request->handle, i);
     else
-        replica_read(core, key, only_read, durable_on_key, request->handle, i);
+        replica_read(core, key, replica_no_change, durable_on_key, request->handle, i);
 }
 
 static void durable_on_turn(struct core *core, struct pace_step *step)

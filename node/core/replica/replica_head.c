@@ -3,12 +3,6 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 
-static void head_work(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
 static void head_on_read(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
@@ -37,6 +31,6 @@ void replica_serve_head(struct core *core, const struct rpc_request *request)
         return;
     own->partition = partition;
     own->view = get.view;
-    replica_run_immutable(core, get.key, &(struct replica_incoming){.record = {0}}, head_work,
-                          head_on_read, own->handle, 0);
+    replica_run_immutable(core, get.key, &(struct replica_incoming){.record = {0}},
+                          replica_no_change, head_on_read, own->handle, 0);
 }

@@ -63,11 +63,6 @@ static void store_on_done(struct core *core, struct replica_work *work)
                               verify_work, verify_on_done, request->handle, 0);
 }
 
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
 /* Returns true if the record is a head, or a chunk that is too small to become one. A larger chunk
  * has yet to be converted. The body is checked only once, under the new key. */
 static bool can_be_cloned(const struct core *core, const struct record *source)
@@ -114,5 +109,5 @@ void replica_serve_link(struct core *core, const struct rpc_request *request)
     own->link = link;
     own->partition = partition;
     own->view = link.view;
-    replica_read(core, link.source, only_read, source_on_done, own->handle, 0);
+    replica_read(core, link.source, replica_no_change, source_on_done, own->handle, 0);
 }

@@ -245,12 +245,6 @@ static void serve_tree(struct core *core, const struct rpc_request *request)
 
 static void fetch_next(struct core *core, struct tree_serving *serving);
 
-static void fetch_work(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
 static void fetch_done(struct core *core, struct replica_work *work)
 {
     struct tree_serving *serving = pool_get(tree_servings(core), work->handle);
@@ -275,7 +269,7 @@ static void fetch_token(struct core *core, const struct core_event *event, struc
     if (event->status != 0 && event->status != -ENOENT)
         serving->failure = TOYSTORE_IO;
     if (event->status == 0 && token_decode(blob_slice(event->bytes), &digest, &key))
-        replica_run_raw(core, key, fetch_work, fetch_done, serving->handle, 0);
+        replica_run_raw(core, key, replica_no_change, fetch_done, serving->handle, 0);
     else
         fetch_next(core, serving);
 }

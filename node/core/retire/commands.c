@@ -19,11 +19,6 @@ struct command {
     bool overflowed;
 };
 
-static struct slice session_key(const struct session *session)
-{
-    return slice_of(session->bytes, SESSION_SIZE);
-}
-
 static struct slice file_key(char text[OP_TEXT_SIZE + 1], const struct op_id *file)
 {
     op_text(text, file);
@@ -40,10 +35,10 @@ static void note_store(struct core *core, const struct rpc_request *origin,
                        const struct op_id *file)
 {
     char text[OP_TEXT_SIZE + 1];
-    struct command *command = map_get(&core->retire->commands, session_key(&origin->session));
+    struct command *command = map_get(&core->retire->commands, session_slice(&origin->session));
     if (command == NULL) {
         command = base_alloc(sizeof *command);
-        map_put(&core->retire->commands, session_key(&origin->session), command);
+        map_put(&core->retire->commands, session_slice(&origin->session), command);
         session_save(core);
         retire_wake(core);
     }
@@ -73,7 +68,8 @@ struct command_request commands_on_request(struct core *core, const struct rpc_r
                      (request->type == TOYSTORE_STORE && request->change != TOYSTORE_DELETE);
     if (noted.is_store)
         note_store(core, origin, &noted.file);
-    const struct command *command = map_get(&core->retire->commands, session_key(&origin->session));
+    const struct command *command =
+        map_get(&core->retire->commands, session_slice(&origin->session));
     if (command != NULL && request->type == TOYSTORE_PUT && request->change == TOYSTORE_SET &&
         key_has_prefix(slice_public(request->key), KEY_FILES))
         noted.publishes = command->stores;
@@ -86,7 +82,7 @@ void commands_on_done(struct core *core, const struct command_request *request,
     char text[OP_TEXT_SIZE + 1];
     if (!request->is_store && (request->publishes == 0 || status != TOYSTORE_OK))
         return;
-    struct command *command = map_get(&core->retire->commands, session_key(&request->session));
+    struct command *command = map_get(&core->retire->commands, session_slice(&request->session));
     if (request->is_store) {
         command->storing--;
         return;
@@ -118,7 +114,7 @@ bool commands_check(struct core *core,
             count++;
     }
     for (size_t i = 0; i < count; i++)
-        command_free(map_remove(commands, session_key(&over[i])));
+        command_free(map_remove(commands, session_slice(&over[i])));
     if (count > 0)
         session_save(core);
     free(over);

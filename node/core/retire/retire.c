@@ -79,11 +79,6 @@ static bool session_of_key(struct slice key, struct session *ret)
 
 /* ---- the list ---- */
 
-static struct slice session_slice(const struct session *session)
-{
-    return slice_of(session->bytes, SESSION_SIZE);
-}
-
 bool retire_noted(const struct core *core, const struct session *session)
 {
     return map_get(&core->retire->noted, session_slice(session)) != NULL;

@@ -26,11 +26,6 @@ enum {
     PAST_MAX = 256
 }; /* sessions that wait to be retired; of older ones chunks may stay behind */
 
-static struct slice session_key(const struct session *session)
-{
-    return slice_of(session->bytes, SESSION_SIZE);
-}
-
 /* The value has two lists: the sessions, and those of them that have ended cleanly. An older release
  * reads only the first. */
 void session_save(struct core *core)
@@ -58,7 +53,7 @@ void session_save(struct core *core)
 static void add_past(struct core *core, const struct session *session)
 {
     if (core->past_count == PAST_MAX) {
-        map_remove(&core->retire->clean_sessions, session_key(&core->past[0]));
+        map_remove(&core->retire->clean_sessions, session_slice(&core->past[0]));
         memmove(core->past, core->past + 1, --core->past_count * sizeof *core->past);
     }
     core->past = base_realloc(core->past, (core->past_count + 1) * sizeof *core->past);
@@ -130,7 +125,7 @@ void session_leave(struct core *core)
     core->self.clean = core->calls_open == 0 && clean_end_is_proven(core);
     if (!core->self.clean || !core->session_stored)
         return;
-    map_put(&core->retire->clean_sessions, session_key(&core->session), core->retire);
+    map_put(&core->retire->clean_sessions, session_slice(&core->session), core->retire);
     session_save(core);
 }
 
@@ -139,7 +134,7 @@ void session_retire_past(struct core *core)
     struct map *clean = &core->retire->clean_sessions;
     size_t kept = 0;
     for (size_t i = 0; i < core->past_count; i++) {
-        struct slice key = session_key(&core->past[i]);
+        struct slice key = session_slice(&core->past[i]);
         if (retire_noted(core, &core->past[i])) {
             map_remove(clean, key);
             continue;

@@ -430,3 +430,11 @@ void views_free(struct views *views)
     pool_free(&views->raises);
     free(views);
 }
+
+bool view_any_recovering(const struct core *core)
+{
+    for (uint32_t partition = 0; partition < view_partition_count(core); partition++)
+        if (view_mute(core, partition))
+            return true;
+    return false;
+}

@@ -31,6 +31,7 @@ struct partition {
 /* Is this node an owner that has forgotten something of the partition? What it had when it was an
  * owner last does not matter to what it is asked as a member or a fallback. */
 bool view_mute(const struct core *core, uint32_t partition);
+bool view_any_recovering(const struct core *core); /* view_mute() of any partition */
 /* Makes the partition mute, even if the end of an earlier recovery is being fsynced. `set_back`:
  * fsynced state may be lost too. The caller saves the partition. */
 void view_note_lost_state(struct core *core, uint32_t partition, bool set_back);

@@ -14,11 +14,6 @@ static bool same_leadership(const struct ballot *a, const struct ballot *b)
     return era_compare(a->era, b->era) == 0 && a->counter == b->counter && a->node == b->node;
 }
 
-static bool view_equal(const struct view *a, const struct view *b)
-{
-    return a->oldest == b->oldest && a->newest == b->newest && a->epoch == b->epoch;
-}
-
 /* ---- keys led after a round ---- */
 
 void put_remember_round(struct core *core, struct coord_put *put)
