@@ -271,7 +271,6 @@ int tar_output_end(struct tar_output *output)
 
 int tar_output_publish(struct tar_output *output, const char *suffix)
 {
-    char *name;
     if (output->temporary == NULL && output->fd > STDOUT_FILENO) {
         /* A tape drive reports the errors of its last blocks only now. */
         output->error = close(output->fd) == 0 ? 0 : -errno;
@@ -279,7 +278,7 @@ int tar_output_publish(struct tar_output *output, const char *suffix)
     }
     if (output->temporary == NULL)
         return output->error;
-    name = base_format("%s%s", output->path.name, suffix);
+    char *name = base_format("%s%s", output->path.name, suffix);
     int directory = output->path.directory;
     output->error = renameat(directory, output->temporary, directory, name) == 0 ? 0 : -errno;
     if (output->error == 0) {

@@ -10,7 +10,6 @@
 #include "rules/key.h"
 #include "vfs/vfs_snapshots.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 static void end_walk(struct bucket *bucket)

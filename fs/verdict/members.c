@@ -4,7 +4,6 @@
 
 #include "wire/blockers.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 bool verdict_ring_lacks_majority(const struct member_info_list *members)

@@ -68,10 +68,8 @@ char *arena_string(struct arena *arena, struct slice text)
 
 char *arena_vformat(struct arena *arena, const char *format, va_list args)
 {
-    char *text;
-    int size = vasprintf(&text, format, args);
-    assert(size >= 0);
-    char *copy = arena_string(arena, slice_of(text, (size_t)size));
+    char *text = base_vformat(format, args);
+    char *copy = arena_string(arena, slice_str(text));
     free(text);
     return copy;
 }

@@ -6,7 +6,6 @@
  * are carried out, the commits among them in one store write, whose results are events again,
  * until nothing is left; then each connection's frames leave in one write, and the loop waits. */
 #include "base/block_cache.h"
-#include "base/clock.h"
 #include "core/admin_log/admin_log.h"
 #include "io/driver_priv.h"
 
@@ -22,7 +21,9 @@ static uint64_t now_us(void)
 
 static int64_t wall_us(void)
 {
-    return (int64_t)clock_ns(CLOCK_REALTIME) / 1000;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
 void driver_event(struct driver *driver, struct core_event *event)

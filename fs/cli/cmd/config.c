@@ -13,7 +13,6 @@
 
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 /* ---- copies ---- */
 

@@ -6,7 +6,6 @@
 #include "cli/watch.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { MEMBERS_MAX = 1024 };
 

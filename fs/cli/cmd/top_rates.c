@@ -6,7 +6,6 @@
 #include "cli/json_names.h"
 
 #include <jansson.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { BYTES_PER_OPERATION = 64 << 10 }; /* for the order: this many bytes weigh as much as one */

@@ -150,8 +150,9 @@ static void write_inodes(struct state_io *io, struct fs *fs)
 {
     struct inode *inode;
     state_count(io, fs->inodes->all.count - (fs->locks->turn != NULL));
-    LIST_ITEMS (struct inode, item, &fs->inodes->known, known) {
-        inode = item;
+    LIST_EACH(link, &fs->inodes->known)
+    {
+        inode = container_of(link, struct inode, known);
         state_number(io, inode->slot);
         state_number(io, inode->id);
         inode_state(io, inode);

@@ -3,8 +3,6 @@
  * must not look for it, or it would report a loss. */
 #include "core/delegate/delegate_priv.h"
 
-#include <stdlib.h>
-
 enum { UNAPPLIED_MAX = 65536 }; /* beyond it, all are forgotten */
 
 void unapplied_clear(struct delegations *all)

@@ -39,7 +39,7 @@ static void walk_begin(struct core *core)
         struct history_call *call = container_of(link, struct history_call, link);
         verify->mark = call->mark;
         verify->is_walking = true;
-        if (view_any_recovering(core))
+        if (view_any_recovering(core)) /* it may have lost entries together with their writes */
             barrier_answer(core, call, TOYSTORE_MUTE, (struct obstacle){0});
         else
             list_push_back(&verify->waiting, link);

@@ -7,8 +7,6 @@
 #include "core/report/report.h"
 #include "core/state/state.h"
 
-#include <stdlib.h>
-
 enum { QUERIES_MAX = 64, PATIENCE_MS = 1000 };
 
 /* Every release that lacks the report "version" has this number. */

@@ -32,7 +32,6 @@
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/quote.h"

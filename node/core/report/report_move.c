@@ -8,7 +8,6 @@
 #include "core/view/holders.h"
 #include "core/view/view.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/state/state.h"

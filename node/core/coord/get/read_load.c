@@ -5,8 +5,6 @@
 #include "core/coord/coord_priv.h"
 #include "core/members/members.h"
 
-#include <stdlib.h>
-
 enum { LATENCY_DECAY = 8, LATENCY_EXPIRY_US = 10000000 };
 
 struct read_load {
