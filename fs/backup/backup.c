@@ -109,8 +109,8 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     return EXIT_NO;
 }
 
-/* If the barriers cannot be read, the archive is incomplete, and only root can reach its restore.
- */
+/* Reads the search permissions of the directories above the backup's top. If that fails, the
+ * archive is incomplete, and only root can reach its restore. */
 static void read_barriers(struct copier *copier, struct label *label)
 {
     struct reply call = {0};
@@ -265,7 +265,8 @@ struct command {
     bool is_increment, is_piped;
 };
 
-/* A full backup deletes nothing, and saves what a loss has left. */
+/* Applies the guard against recorded losses to an incremental backup. A full backup deletes
+ * nothing, and saves what a loss has left. */
 static int check_losses(const struct command *command)
 {
     return command->is_increment ? loss_guard_check(command->client, "backup") : EXIT_DONE;

@@ -52,7 +52,7 @@ const char *columns_listed_path(const char *directory, struct slice name)
 
 /* ---- widths ---- */
 
-/* Without the locale C.UTF-8, every character counts as one column. */
+/* Returns a character's width in terminal columns, which is always 1 without the locale C.UTF-8. */
 static size_t character_width(uint32_t character)
 {
     static locale_t utf8;

@@ -6,7 +6,7 @@
 
 enum { REBALANCE_LINE_SIZE = 1000 };
 
-/* Returns false if `rebalance` is NULL. */
+/* Formats the progress of a rebalance as one line. Returns false if `rebalance` is NULL. */
 bool rebalance_line_format(const struct rebalance_info *rebalance, char ret[REBALANCE_LINE_SIZE]);
 
 #endif

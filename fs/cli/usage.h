@@ -14,7 +14,8 @@ REPORT_DECLARE(uncounted_quota)
  * node answers, which ends a count that makes no progress. */
 bool usage_count(struct remote *remote, struct slice prefix, unsigned lines, toystore_done_fn *done,
                  void *arg);
-/* The list belongs to `arena`, and is unknown if the quotas cannot be read. Prints nothing. */
+/* Lists the quotas whose usage is not known yet. The list belongs to `arena`, and is unknown if the
+ * quotas cannot be read. Prints nothing. */
 struct uncounted_quota_list usage_first_counts(struct remote *remote, struct arena *arena);
 
 #endif

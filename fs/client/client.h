@@ -47,16 +47,15 @@ int client_complain(const char *what, const char *why);
 /* Prints "toystore: PATH: CAUSE"; the empty path is shown as ".". */
 void report_path(const char *path, const char *cause);
 const char *client_last_complaint(void); /* "WHAT: WHY", or "" */
-/* The same of a file of this machine, standard output for instance; `error` is a negative errno.
- * EXIT_NO: it is not the cluster's fault. */
+/* Prints the negative errno of a local file, or of standard output for "-". Returns EXIT_NO. */
 int client_complain_of_file(const char *file, int error);
 int client_exit_of(enum toystore_status status);
 int client_exit_of_errno(int error); /* as struct store_face has them: 0 or negative */
-/* Nothing for OK; the node's message, or what the status means. */
+/* Prints the node's message about a failed call, or else the meaning of `status`. Silent for OK. */
 void client_explain(const struct store_client *client, enum toystore_status status,
                     const char *message);
-/* The exit status of a call: `alive` is false when the connection broke. A put whose connection
- * broke may have happened. */
+/* Return a call's exit status, and print the cause if the connection is lost (`alive` is false).
+ * The outcome of a put is then indeterminate. */
 int client_finish(struct store_client *client, bool alive);
 int client_finish_put(struct store_client *client, bool alive);
 /* Returns false, after printing the cause, if the node is not known to be in a cluster. */

@@ -61,8 +61,8 @@ static struct cluster_report *ask_each_member(struct remote *remote, struct stat
     return cluster;
 }
 
-/* The node notes the record of losses as it reads it, so its next status report is current. Returns
- * false if the connection is lost. */
+/* Reads the records for a verdict, which also refreshes the losses in the node's status report.
+ * Returns false if the connection is lost. */
 static bool read_records(struct remote *remote, struct verdict_records *records)
 {
     bool is_read = false;
@@ -135,7 +135,7 @@ static const char *cause_of_wait(const struct health *health)
     return warnings.count > 0 && !warnings.items[0].advisory ? warnings.items[0].line : "";
 }
 
-/* A node accepts a Hello before it has started, and refuses all other requests until then. */
+/* Returns true if the node has started. Until then, it refuses all requests but the Hello. */
 static bool is_serving(struct remote *remote, struct health *health)
 {
     enum toystore_status status = TOYSTORE_OK;
@@ -204,7 +204,7 @@ const struct warning_info *health_find(const struct health *health, const char *
     return NULL;
 }
 
-/* A node that is removed for good is reported as absent, but nothing waits for it. */
+/* Returns true for a warning about absent nodes that were all removed for good. */
 static bool is_of_removed(const struct health *health, const char *id)
 {
     return strcmp(id, "member_absent") == 0 && health->verdict.down[0] == '\0';

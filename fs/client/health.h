@@ -14,8 +14,8 @@ struct health {
     uint64_t work_mark; /* changes while any node makes progress with a rebalance */
 };
 
-/* Also delivers the losses that wait on this machine, and makes the verdict's most telling warning
- * the cause of the command's wait, if it has one (waiting.h). */
+/* Collects the members' reports, and makes a verdict. Also records the losses that this machine has
+ * queued, and passes the most relevant warning to waiting_because(). */
 void health_ask(struct remote *remote, struct health *ret);
 void health_free(struct health *health);
 

@@ -9,7 +9,8 @@
 
 enum { PATIENCE_MS = 5000 };
 
-/* Returns false if the node is too old to say. */
+/* Returns true if the member is known to be outside the ring. An older node does not report
+ * that. */
 static bool is_outside_ring(const struct member_info_list *members, const char *id)
 {
     FOR_ITEMS (member, *members)

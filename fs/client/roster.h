@@ -19,7 +19,8 @@ struct roster {
     size_t count;
 };
 
-/* Returns false after printing the cause. The caller frees ret->members in both cases. */
+/* Reads the members, or prints the cause and returns false. The caller always frees
+ * ret->members. */
 bool roster_read(struct store_client *client, struct roster *ret);
 /* Connects to a member, which gets 5 s for each reply. Returns false after printing the cause. */
 bool roster_connect(const struct roster_member *member, struct store_client *ret);

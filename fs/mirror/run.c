@@ -28,7 +28,8 @@ void run_record_end_of(const struct store_client *client, const struct send_opti
     run_at_exit(run_record_end);
 }
 
-/* A job is known by its machine and its state file, because a first run that fails keeps no id. */
+/* Records the run's outcome in the cluster, under its machine and state file, because a first run
+ * that fails keeps no id. */
 void run_record_end(int status)
 {
     const struct send_options *options = recorded.options;

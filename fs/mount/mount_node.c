@@ -22,14 +22,14 @@
 
 enum { START_POLL_MS = 100, REFUSED_MS = 2000, ADDRESS_POLL_MS = 500 };
 
-/* By a signal, or because who started it has been interrupted and is gone. */
+/* Returns true if a signal, or the end of the starting command, has cancelled the mount. */
 static bool is_called_off(struct mount *mount, const sigset_t *signals)
 {
     const struct timespec now = {0};
     return sigtimedwait(signals, NULL, &now) > 0 || background_abandoned(&mount->background);
 }
 
-/* Who refuses the node, and why; "": nobody. */
+/* Copies the address and the reason of a member that refuses this node to `ret`, or "". */
 static void find_refusal(struct mount *mount, char *ret, size_t size)
 {
     struct status_report *status =
@@ -38,7 +38,7 @@ static void find_refusal(struct mount *mount, char *ret, size_t size)
     report_free(status);
 }
 
-/* Another seed may take in whom the first has refused: it gets a moment to do so. */
+/* Waits until the node has joined. After a refusal, another seed has REFUSED_MS to admit it. */
 static int wait_ready(struct mount *mount, const sigset_t *signals, char *refusal, size_t size)
 {
     unsigned refused_ms = 0;

@@ -9,8 +9,8 @@
 
 enum { COMMAND_SIZE = WARNING_LINE_SIZE };
 
-/* A member that was removed for good stays absent until the rebalance has replaced its copies.
- * Reports list it by its id. */
+/* Returns true if `name` is the id of a member that was removed for good. Reports list such a
+ * member as absent until the rebalance has replaced its copies. */
 static bool is_removed(const struct judgement *judgement, const char *name)
 {
     FOR_ANSWERED (member, judgement)
@@ -82,7 +82,7 @@ static struct judged_member *find_successor(const struct judgement *judgement,
     return best;
 }
 
-/* Only their ids tell a node and its successor apart. */
+/* Formats the command that replaces `old`, with ids because both may have the same name. */
 static void format_replace(const struct judgement *judgement, const struct judged_member *old,
                            const struct judged_member *successor, char ret[COMMAND_SIZE])
 {
@@ -113,8 +113,8 @@ static void warn_of_new_role(struct judgement *judgement, const struct judged_me
 
 /* ---- the warnings ---- */
 
-/* `old` is NULL if only the layout knows the node, and `name` is its id then. Without --force,
- * `replace` would keep waiting for the dead node, and may be refused. */
+/* Warns of one absent node. `old` is NULL if only the layout knows the node, and `name` is its id
+ * then. Without --force, `replace` would keep waiting for the dead node, and may be refused. */
 static void warn_of_one(struct judgement *judgement, struct judged_member *old, const char *name)
 {
     char command[COMMAND_SIZE];

@@ -20,7 +20,7 @@ enum {
     INTERVAL_TEXT_SIZE = 32
 };
 
-/* Returns NULL if the record is malformed. */
+/* Parses the stored record, or returns NULL if it is malformed. The caller releases the result. */
 json_t *job_intervals_decode(struct slice value);
 /* Returns the job's interval, or 0 if no run is expected. `intervals` may be NULL. */
 int64_t job_interval_s(const json_t *intervals, const char *job);

@@ -117,7 +117,7 @@ static double read_rate(const struct rate_info *recent, double left)
     return 1000 * (double)recent->count / (double)recent->ms;
 }
 
-/* A transfer that has ended belongs to this rebalance if it ended at most `age_ms` ago. */
+/* Returns a node's input for the estimate. Omits a transfer that ended over `age_ms` ago. */
 static struct estimate_node read_node(const struct judged_member *member, size_t age_ms)
 {
     const struct status_report *status = member->status;

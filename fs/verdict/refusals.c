@@ -76,7 +76,7 @@ static void warn_of_refused(struct judgement *judgement, struct judged_member *m
                     : "give it the cluster's secret, name and release and restart it, or stop it");
 }
 
-/* `refuser` is NULL if the process is no member. */
+/* Warns of a process that refuses the members. `refuser` is NULL if the process is no member. */
 static void warn_of_refuser(struct judgement *judgement, struct judged_member *refuser,
                             const char *refusal)
 {

@@ -62,7 +62,7 @@ static bool has_trouble(const struct judged_member *member, bool (*is_meant)(con
     return false;
 }
 
-/* A node that cannot store a layout still reports its place in an older one. */
+/* Returns true if the node reports an outdated layout, as when it cannot store the newest. */
 static bool lacks_layout(const struct judgement *judgement, const struct judged_member *member)
 {
     return member->status != NULL && member->status->layout < judgement->layout->layout;

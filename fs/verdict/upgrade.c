@@ -48,7 +48,8 @@ static void add_silent(struct upgrade *upgrade, const char *name, bool is_storin
                            : "check the mount; a dead one is forgotten after a minute");
 }
 
-/* A node also knows the commands that are connected to it, and former members that have data. */
+/* Adds the obstacles that only a node knows: its connected commands, and former members with
+ * data. */
 static void add_reported_blockers(struct upgrade *upgrade, const struct judgement *judgement,
                                   const struct judged_member *node)
 {

@@ -25,7 +25,7 @@ struct upgrade {
     struct arena arena; /* of both lists */
 };
 
-/* The result does not refer to `cluster`. */
+/* Derives the upgrade's state from the members' reports. The result does not refer to `cluster`. */
 struct upgrade upgrade_evaluate(const struct cluster_report *cluster);
 void upgrade_free(struct upgrade *upgrade);
 

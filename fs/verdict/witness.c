@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-/* A node that gossip has declared dead, or that does not answer. */
+/* Returns true if gossip does not know the node (NULL), or the node has not answered. */
 static bool is_down(const struct judged_member *member)
 {
     return member == NULL || member->status == NULL;
@@ -146,7 +146,8 @@ static void judge_running_nodes(struct judgement *judgement, const struct ring_r
                                advise_on_work(judgement, NULL));
 }
 
-/* With more data nodes than copies, the administrator has chosen an even number on purpose. */
+/* Warns of a witness that is on standby because the number of copies is even. With more data nodes
+ * than copies, that number was chosen on purpose. */
 static void judge_standby(struct judgement *judgement, const struct ring_roles *roles)
 {
     long long copies = (long long)judgement->layout->replicas;
@@ -159,7 +160,7 @@ static void judge_standby(struct judgement *judgement, const struct ring_roles *
                     copies, wanted);
 }
 
-/* A node joins only after the running rebalance. */
+/* Returns true if a data node waits to join, as it does until a running rebalance has ended. */
 static bool is_data_node_joining(const struct judgement *judgement)
 {
     FOR_ITEMS (member, judgement->members)

@@ -23,7 +23,7 @@ struct clock_command {
     int error;
 };
 
-/* The face's clock would hide that this machine is behind the cluster. */
+/* Returns this machine's wall clock, without the connection's correction by the cluster's time. */
 static int64_t own_wall_ns(void)
 {
     return (int64_t)clock_ns(CLOCK_REALTIME);
@@ -59,8 +59,8 @@ static int confirm_edit(void *arg, struct slice value, struct buf *out)
     return 0;
 }
 
-/* The command confirms this machine's clock. One wrong clock must not be enough to end all locks.
- */
+/* Returns true if this machine's clock agrees with the node's, so that a single wrong clock cannot
+ * end all object locks. */
 static bool agrees_with_node(struct clock_command *command)
 {
     struct cluster_report *report =

@@ -37,7 +37,7 @@ static void intervals_on_read(void *arg, const struct toystore_result *result)
     }
 }
 
-/* Returns false after printing the cause. */
+/* Reads the record of intervals. Returns false after printing the cause. */
 static bool intervals_fetch(struct store_client *client, struct stored_intervals *ret)
 {
     struct toystore_request get = {
@@ -52,7 +52,7 @@ static bool intervals_fetch(struct store_client *client, struct stored_intervals
 
 /* ---- showing ---- */
 
-/* The exceptions of single mirrors follow the interval of all, as in "1h,NAME=none". */
+/* Returns a job's interval as text. Single mirrors follow the default, as in "1h,NAME=none". */
 static json_t *interval_read(struct cli *cli, const char *job)
 {
     struct stored_intervals stored;
@@ -97,7 +97,7 @@ struct interval_change {
     int64_t interval_s; /* or INTERVAL_DEFAULT */
 };
 
-/* A malformed record is replaced. */
+/* Applies an interval_change to the stored record. A malformed record is replaced. */
 static bool interval_edit(struct store_client *client, void *arg, struct toystore_op *ret_version,
                           struct buf *ret_value)
 {
@@ -126,7 +126,7 @@ static bool interval_edit(struct store_client *client, void *arg, struct toystor
     return true;
 }
 
-/* Returns false after printing the cause. */
+/* Parses an interval. Returns false after printing the cause. */
 static bool interval_parse(const char *word, int64_t *ret_s)
 {
     uint64_t duration_us = 0;
@@ -160,7 +160,7 @@ int config_backup_interval_change(struct cli *cli, const char *word)
     return interval_store(cli, "backup-interval", word, &change);
 }
 
-/* A mistyped name would end no warning. Returns the exit status. */
+/* Checks that a mirror has this name, to catch a typing error. Returns the exit status. */
 static int check_mirror_exists(struct cli *cli, const char *name)
 {
     struct health health;

@@ -162,7 +162,7 @@ static void note_reservation(struct lock_survey *survey, struct holder *holder)
     holder->is_gap_noted = true;
 }
 
-/* Also notes the gaps of the rows that are listed. */
+/* Lists the locks for the output, and records in the survey why the list may be incomplete. */
 static json_t *list_locks(struct lock_survey *survey, bool as_json)
 {
     struct locked_file *files = base_alloc((survey->files.count + 1) * sizeof *files);

@@ -43,9 +43,9 @@ struct round {
 bool repair_find_sites(struct round *round, const char *node);
 
 /* ---- repair_site.c: a node that fails is reported, is done, and counts as unreached ---- */
-/* Connects to the node, and begins its round. */
+/* Connects to the storage node, and starts its repair. */
 void repair_site_begin(struct round *round, struct site *site);
-/* Sends `step`, and updates site->progress. */
+/* Asks the node to begin, continue or report its repair, and updates site->progress. */
 void repair_site_ask(struct round *round, struct site *site, enum round_step step);
 /* Updates site->progress, and waits for a node that restarts. */
 void repair_site_poll(struct round *round, struct site *site);

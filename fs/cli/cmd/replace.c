@@ -26,7 +26,7 @@ static bool listens_at(const struct member_info *member, const char *word)
                                strcmp(member_info_address(member, address), word) == 0);
 }
 
-/* A name or an id as it is; of an address, the id of the only member that is alive there. */
+/* Copies `word` to `ret`, or if it is the address of exactly one live member, that member's id. */
 static void name_newcomer(struct remote *remote, const char *word, char *ret, size_t size)
 {
     struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
@@ -40,7 +40,7 @@ static void name_newcomer(struct remote *remote, const char *word, char *ret, si
     report_free(members);
 }
 
-/* Is it in the newest layout that the node knows? */
+/* Returns true if the member that `word` names is in the newest layout that the node knows. */
 static bool in_ring(struct remote *remote, const char *word)
 {
     char newcomer[300];

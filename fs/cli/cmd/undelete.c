@@ -32,7 +32,7 @@ static int require_absent(struct cli *cli, const char *path)
     return error == -ENOENT ? EXIT_DONE : error == 0 ? EXIT_NO : client_exit_of_errno(error);
 }
 
-/* The caller releases *ret_report, the list of snapshots, whatever the result. */
+/* Switches to the newest snapshot that has all of `path`. The caller always frees *ret_report. */
 static int go_to_last_complete(struct cli *cli, const char *path,
                                struct snapshots_report **ret_report)
 {

@@ -29,7 +29,8 @@ struct location {
 
 static char *path_of_key(struct finder *finder, struct slice key);
 
-/* `key` is the hint, which may be empty, and is followed by a NUL. */
+/* Finds the current path of the file `id` from its last known key, which may be empty and ends with
+ * a NUL. */
 static struct location locate(struct finder *finder, const struct toystore_op *id, mode_t kind,
                               struct slice key)
 {

@@ -82,7 +82,7 @@ void survey_free(struct lock_survey *survey);
 /* ---- the steps ---- */
 void survey_read_records(struct lock_survey *survey);
 void survey_ask_holders(struct lock_survey *survey);
-/* `top` is the directory that was asked for, without symbolic links, or NULL. */
+/* Finds the locked files' paths. `top` is the user's directory without symbolic links, or NULL. */
 void survey_find_paths(struct lock_survey *survey, const char *top);
 
 #endif

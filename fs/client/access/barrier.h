@@ -35,7 +35,7 @@ struct barriers {
 
 /* In these functions, `acl` is the file's access ACL, or empty. */
 
-/* Adds a directory, unless it admits every user whom the list admits. */
+/* Adds a directory's search permissions to the list, unless they exclude no further user. */
 void barriers_add(struct barriers *barriers, const struct stat *attr, struct slice acl);
 /* Removes the barriers that keep out no user whom this directory admits. */
 void barriers_remove_implied(struct barriers *barriers, const struct stat *attr, struct slice acl);
@@ -47,7 +47,7 @@ bool barriers_narrow(const struct barriers *barriers, struct stat *attr, struct 
 
 struct json_t;
 struct json_t *barriers_encode(const struct barriers *barriers);
-/* Returns false if `json` is malformed. */
+/* Reverses barriers_encode(). Returns false if `json` is malformed. */
 bool barriers_decode(struct json_t *json, struct barriers *ret);
 
 #endif

@@ -10,7 +10,7 @@ struct workload *workload_new(void); /* free() releases it */
 /* Samples a storage node's rebalance and repair backlog, to detect stalls. Call it periodically. */
 void workload_observe(struct core *core);
 struct status_report;
-/* Observes the work, and adds "work", "work_idle_s" and "transfer" to a storage node's status. */
+/* Reports a storage node's rebalance or repair work, its progress, and the node's uptime. */
 void workload_report(struct core *core, struct arena *arena, struct status_report *status);
 
 #endif
