@@ -60,6 +60,10 @@ bool remote_report(struct remote *remote, const char *what, struct slice argumen
 struct report_type;
 void *remote_fetch(const struct report_type *type, struct remote *remote, const char *what,
                    const char *argument);
+/* Fills in each member's `in_ring` from the report "ring", if the node is too old to send it.
+ * Returns false if it stays unknown. */
+struct member_info_list;
+bool remote_find_in_ring(struct remote *remote, struct member_info_list *members);
 /* Appends the node's gossip about all members to *ret, and sends none. Returns false on failure. */
 struct buf;
 bool remote_gossip(struct remote *remote, const char *cluster_name, struct buf *ret);

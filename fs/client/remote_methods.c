@@ -78,6 +78,19 @@ void *remote_fetch(const struct report_type *type, struct remote *remote, const 
     return NULL;
 }
 
+bool remote_find_in_ring(struct remote *remote, struct member_info_list *members)
+{
+    if (members->count == 0 || members->items[0].in_ring.is_known)
+        return true;
+    struct ring_report *ring = REMOTE_FETCH(ring_report, remote, "ring", "");
+    if (ring == NULL)
+        return false;
+    FOR_ITEMS (member, *members)
+        member->in_ring = known_bool(layout_info_has(ring_newest(ring), member->id));
+    report_free(ring);
+    return true;
+}
+
 struct gossip_call {
     bool finished, is_read;
     struct buf *payload;

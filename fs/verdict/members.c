@@ -10,8 +10,8 @@ bool verdict_ring_lacks_majority(const struct member_info_list *members)
 {
     size_t in_ring = 0, up = 0;
     FOR_ITEMS (member, *members) {
-        in_ring += field_or(member->in_ring, member->storing);
-        up += field_or(member->in_ring, member->storing) && member_info_is_up(member);
+        in_ring += field_or(member->in_ring, false);
+        up += field_or(member->in_ring, false) && member_info_is_up(member);
     }
     return 2 * up <= in_ring;
 }
@@ -23,14 +23,6 @@ static int compare_members(const void *one, const void *other)
     return by_name != 0 ? by_name : strcmp(a->id, b->id);
 }
 
-static bool is_in_layout(const struct layout_info *layout, const char *id)
-{
-    for (size_t i = 0; layout != NULL && i < layout->members.count; i++)
-        if (field_is(layout->members.items[i].id, id))
-            return true;
-    return false;
-}
-
 void members_load(struct judgement *judgement)
 {
     const struct cluster_report *cluster = judgement->evidence->cluster;
@@ -39,7 +31,7 @@ void members_load(struct judgement *judgement)
     FOR_ITEMS (entry, cluster->members) {
         struct status_report *status = cluster_decode_status(cluster, entry->id);
         bool is_in_ring =
-            field_or(entry->in_ring, is_in_layout(ring_newest(&cluster->ring), entry->id));
+            field_or(entry->in_ring, layout_info_has(ring_newest(&cluster->ring), entry->id));
         members[judgement->members.count++] = (struct judged_member){
             .entry = entry,
             .status = status,
@@ -47,7 +39,7 @@ void members_load(struct judgement *judgement)
             .name = entry->name,
             .is_storing = entry->storing,
             .is_in_ring = is_in_ring,
-            .is_placed = is_in_ring || is_in_layout(cluster->ring.layouts.items, entry->id),
+            .is_placed = is_in_ring || layout_info_has(cluster->ring.layouts.items, entry->id),
             .is_up = member_info_is_up(entry)};
         if (field_is(cluster->id, entry->id))
             judgement->own = status;

@@ -32,6 +32,14 @@ const struct layout_info *ring_newest(const struct ring_report *ring)
     return ring && ring->layouts.count > 0 ? &ring->layouts.items[ring->layouts.count - 1] : NULL;
 }
 
+bool layout_info_has(const struct layout_info *layout, const char *id)
+{
+    for (size_t i = 0; layout != NULL && i < layout->members.count; i++)
+        if (field_is(layout->members.items[i].id, id))
+            return true;
+    return false;
+}
+
 const struct trouble_info *status_trouble(const struct status_report *status, const char *what)
 {
     for (size_t i = 0; status != NULL && i < status->troubles.count; i++)

@@ -19,6 +19,8 @@ bool member_info_is_up(const struct member_info *member);
 bool role_is_witness(struct optional_text role);
 /* Returns the newest layout, or NULL if `ring` is NULL or the node is in no cluster yet. */
 const struct layout_info *ring_newest(const struct ring_report *ring);
+/* Returns true if `layout`, which may be NULL, has the member with this id. */
+bool layout_info_has(const struct layout_info *layout, const char *id);
 /* Returns the first health warning of the kind `what`, or NULL. `status` may be NULL. */
 const struct trouble_info *status_trouble(const struct status_report *status, const char *what);
 

@@ -358,6 +358,7 @@ int run_disks(struct cli *cli)
     struct member_info_list *members = CLIENT_FETCH(member_info_list, &cli->client, "members", "");
     if (members == NULL)
         return cli->client.exit_status;
+    remote_find_in_ring(cli->client.remote, members);
     int status =
         drains ? drain_disk(cli, members, cli->argv[2], cli->argv[3]) : list_disks(cli, members);
     report_free(members);

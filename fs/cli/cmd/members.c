@@ -60,8 +60,8 @@ static void fill_row(struct row *row, const struct member_info *member,
     set_cell(row, STATE, member->state);
     const char *role = *field_or(member->role, "") != '\0' ? member->role.value : "storage";
     const char *outside = strcmp(role, "witness") == 0 ? "witness, not in ring" : "not in ring";
-    bool in_ring = field_or(member->in_ring, member->storing);
-    set_cell(row, ROLE, in_ring ? role : member->storing ? outside : "client");
+    const char *otherwise = !member->storing ? "client" : member->in_ring.is_known ? outside : "";
+    set_cell(row, ROLE, field_or(member->in_ring, false) ? role : otherwise);
     set_cell(row, ADDRESS, member_info_address(member, text));
     set_cell(row, SIZE, size > 0 ? size_format(size, text) : "");
     set_cell(row, FREE, has_free ? size_format(member->disk_free_bytes.value, text) : "");
@@ -193,6 +193,7 @@ bool members_print(struct remote *remote, const char *report, bool as_json)
     struct member_info_list *members = REPORT_DECODE(member_info_list, slice_str(report));
     if (members == NULL)
         return false;
+    remote_find_in_ring(remote, members);
     struct cluster_report *cluster = REMOTE_FETCH(cluster_report, remote, "cluster", PATIENCE_MS);
     struct table table = {.count = members->count + 1};
     table.rows = arena_alloc(report_arena(members), table.count * sizeof *table.rows);

@@ -154,8 +154,8 @@ static bool waits_for_removal(struct remote *remote, const char *member, const c
 {
     struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
     const struct member_info *waiting = find_node(members, newcomer, true);
-    bool waits = waiting != NULL && !field_or(waiting->in_ring, false) &&
-                 find_node(members, member, false) != NULL &&
+    bool waits = waiting != NULL && remote_find_in_ring(remote, members) &&
+                 !waiting->in_ring.value && find_node(members, member, false) != NULL &&
                  (verdict_ring_lacks_majority(members) || recovery_waits(remote));
     report_free(members);
     return waits;

@@ -14,7 +14,7 @@ foreach protocol : ['5', '6', '7']
        priority: 1, env: system_env)
 endforeach
 foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'rollback_kept_chunks', 'rollback_lost_file',
-                'rollback_mount']
+                'rollback_mount', 'old_reports']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
 endforeach
 test('old_export', bash, args: [files('old_export.sh')], suite: 'system', timeout: 600, env: system_env, depends: oom_shift)
