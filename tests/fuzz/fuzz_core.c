@@ -477,6 +477,7 @@ static void example_valid_delta(struct prng *prng, struct arena *arena, struct b
                                   .of_value = prng_chance(prng, 1, 2)};
     likely_BYTES(prng, arena, &delta.base_key);
     example_params(prng, arena, &params, method);
+    params.size = min_size(params.size, RECORD_DELTA_VALUE_MAX);
     record_delta_make(&steps, slice_of(NULL, 0), buf_slice(&params));
     delta.steps = buf_slice(&steps);
     delta.checksum = hash64(buf_slice(&params));
