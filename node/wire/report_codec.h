@@ -4,9 +4,9 @@
  *
  *   REQUIRED   a plain C value. A report that lacks it is malformed, and is not decoded.
  *   OPTIONAL   may be unknown, and is then left out. A struct is a pointer, which is NULL if it is
- *              unknown. Any other type has `is_known`, and must be read with field_or() or the
- * like. NULLABLE   like OPTIONAL, but written as null if it is unknown. INLINE     a struct whose
- * fields are written among those of the enclosing object.
+ *              unknown. Any other type has `is_known`, and is read with field_or().
+ *   NULLABLE   like OPTIONAL, but written as null if it is unknown.
+ *   INLINE     a struct whose fields are written among those of the enclosing object.
  *
  *   U64 I64 BOOL TEXT   numbers, flags and C strings
  *   BYTES      a slice that is decoded exactly even if it is not UTF-8 (see json_bytes()). Decoded
