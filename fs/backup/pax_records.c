@@ -115,20 +115,13 @@ static bool take_record(struct slice *records, struct slice *ret_key, struct sli
     return true;
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static char *unescape(struct slice name, bool all_escapes)
 {
     uint8_t *result = base_alloc(name.size + 1), *to = result;
     for (size_t i = 0; i < name.size; i++) {
-        int high = name.data[i] == '%' && i + 2 < name.size ? hex_digit(name.data[i + 1]) : -1;
-        int low = high >= 0 ? hex_digit(name.data[i + 2]) : -1;
+        int high =
+            name.data[i] == '%' && i + 2 < name.size ? hex_value_any_case(name.data[i + 1]) : -1;
+        int low = high >= 0 ? hex_value_any_case(name.data[i + 2]) : -1;
         int c = low >= 0 ? 16 * high + low : 0;
         bool escaped = all_escapes ? c > 0 : c == '%' || c == '=';
         *to++ = escaped ? (uint8_t)c : name.data[i];

@@ -235,3 +235,12 @@ const struct warning_info *health_obstacle(const struct health *health, enum obs
             return health_find(health, obstacles[i].id);
     return NULL;
 }
+
+bool health_ask_for(struct remote *remote, const char *id)
+{
+    struct health health;
+    health_ask(remote, &health);
+    bool is_found = health_find(&health, id) != NULL;
+    health_free(&health);
+    return is_found;
+}

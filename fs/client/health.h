@@ -28,6 +28,9 @@ const char *health_condition(const struct health *health);
 /* Returns the first warning with this identifier, or NULL. */
 const struct warning_info *health_find(const struct health *health, const char *id);
 
+/* Makes a new verdict, and returns true if it has a warning with this identifier. */
+bool health_ask_for(struct remote *remote, const char *id);
+
 /* Each kind includes those before it. */
 enum obstacle {
     OBSTACLE_BROKEN_STORE, /* a node answers, but its data directory or a disk fails */

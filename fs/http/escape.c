@@ -1,20 +1,12 @@
 #include "http/escape.h"
 
-static int digit_of(uint8_t c)
-{
-    return c >= '0' && c <= '9'   ? c - '0'
-           : c >= 'a' && c <= 'f' ? c - 'a' + 10
-           : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                  : -1;
-}
-
 bool escape_decode(struct slice text, char plus, struct buf *out)
 {
     for (size_t i = 0; i < text.size; i++) {
         uint8_t c = text.data[i];
         if (c == '%') {
-            int high = text.size - i > 2 ? digit_of(text.data[i + 1]) : -1;
-            int low = high >= 0 ? digit_of(text.data[i + 2]) : -1;
+            int high = text.size - i > 2 ? hex_value_any_case(text.data[i + 1]) : -1;
+            int low = high >= 0 ? hex_value_any_case(text.data[i + 2]) : -1;
             if (low < 0)
                 return false;
             c = (uint8_t)(high * 16 + low);

@@ -163,11 +163,6 @@ bool tags_have(struct slice header, struct slice tag, bool weakly)
     return has;
 }
 
-static int hex_of(uint8_t c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* Parses an entity tag from tag_write(), without its quotes, back into a version. Returns false if
  * the text has another form. */
 static bool read_version(struct slice text, struct toystore_op *ret)
@@ -178,7 +173,7 @@ static bool read_version(struct slice text, struct toystore_op *ret)
         text.data[session_size + 1] == '0') /* sequence 0 would match any version */
         return false;
     for (; at < text.size; at++) {
-        int digit = hex_of(text.data[at]);
+        int digit = hex_value(text.data[at]);
         if (at == session_size ? text.data[at] != '-' : digit < 0)
             return false;
         if (at < session_size)

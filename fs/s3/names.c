@@ -81,20 +81,13 @@ void s3_hex_encode(struct slice bytes, char *ret)
     *ret = '\0';
 }
 
-int s3_hex_digit(uint8_t byte)
-{
-    if (byte >= '0' && byte <= '9')
-        return byte - '0';
-    int lower = byte | 0x20;
-    return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 bool s3_hex_decode(struct slice text, uint8_t *ret, size_t size)
 {
     if (text.size != 2 * size)
         return false;
     for (size_t i = 0; i < size; i++) {
-        int high = s3_hex_digit(text.data[2 * i]), low = s3_hex_digit(text.data[2 * i + 1]);
+        int high = hex_value_any_case(text.data[2 * i]),
+            low = hex_value_any_case(text.data[2 * i + 1]);
         if (high < 0 || low < 0)
             return false;
         ret[i] = (uint8_t)(high << 4 | low);

@@ -25,7 +25,6 @@ enum s3_error s3_key_check(const char **key);
 void s3_url_encode(struct slice text, bool keep_slashes, struct buf *out);
 /* Encodes `bytes` in hexadecimal: writes 2 * bytes.size lowercase digits and a NUL to `ret`. */
 void s3_hex_encode(struct slice bytes, char *ret);
-int s3_hex_digit(uint8_t byte); /* its value, or -1 */
 /* Decodes hexadecimal `text` into `size` bytes at `ret`. Returns false unless `text` is exactly 2 *
  * size hexadecimal digits. */
 bool s3_hex_decode(struct slice text, uint8_t *ret, size_t size);

@@ -185,8 +185,8 @@ static enum s3_error take_size_line(struct s3_payload *payload, const char *line
     static const char extension[] = ";chunk-signature=";
     uint64_t size = 0;
     size_t digits = 0;
-    for (; digits < SIZE_DIGITS_MAX && s3_hex_digit((uint8_t)line[digits]) >= 0; digits++)
-        size = size << 4 | (uint64_t)s3_hex_digit((uint8_t)line[digits]);
+    for (; digits < SIZE_DIGITS_MAX && hex_value_any_case((uint8_t)line[digits]) >= 0; digits++)
+        size = size << 4 | (uint64_t)hex_value_any_case((uint8_t)line[digits]);
     const char *rest = line + digits;
     if (digits == 0 || (payload->signer.scope == NULL && *rest != '\0'))
         return S3_INVALID_CHUNK;

@@ -58,6 +58,22 @@ static inline bool text_is_among(const char *text, const char *const *words, siz
     return false;
 }
 
+/* Returns the value of a lower-case hexadecimal digit, or -1. */
+static inline int hex_value(uint8_t c)
+{
+    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+static inline int hex_value_any_case(uint8_t c)
+{
+    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : hex_value(c);
+}
+
+static inline unsigned popcount(uint32_t mask)
+{
+    return (unsigned)__builtin_popcount(mask);
+}
+
 static inline uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;

@@ -11,11 +11,6 @@ static unsigned max_unsigned(unsigned a, unsigned b)
     return a > b ? a : b;
 }
 
-static unsigned popcount(uint32_t mask)
-{
-    return (unsigned)__builtin_popcount(mask);
-}
-
 /* Members that are gone for ever leave no quorum larger than what is left (PROTOCOL 7 gone). */
 static void cap_quorums(struct electorate *electorate, unsigned at)
 {

@@ -72,8 +72,7 @@ static int format_digit(struct slice key)
     if (key.size != strlen(KEY_CHUNKS) + 2 * OP_TEXT_SIZE + 2 || !key_has_prefix(key, KEY_CHUNKS) ||
         key.data[key.size - SEQUENCE_DIGITS - 1] != '-')
         return -1;
-    int digit = key.data[key.size - SEQUENCE_DIGITS];
-    return digit >= '0' && digit <= '9' ? digit - '0' : digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
+    return hex_value(key.data[key.size - SEQUENCE_DIGITS]);
 }
 
 bool key_is_chunk(struct slice key)

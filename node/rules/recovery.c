@@ -1,11 +1,6 @@
 /* recovery: see recovery.h. Each live layout needs sources of its own. */
 #include "rules/recovery.h"
 
-static unsigned count(uint32_t mask)
-{
-    return (unsigned)__builtin_popcount(mask);
-}
-
 /* Requires the newest layout: in an older one, copied records would count as Paxos accepts. */
 bool recovery_is_ahead(struct era caught_up, struct era voted, uint32_t newest)
 {
@@ -19,15 +14,15 @@ static struct recovery_plan plan_without_quorum(uint32_t replicas, bool older_is
                                                 const struct recovery_answers *answers)
 {
     const struct recovery_plan waits = {.kind = RECOVERY_WAITS};
-    unsigned majority = count(replicas) / 2 + 1;
+    unsigned majority = popcount(replicas) / 2 + 1;
     uint32_t answering = (answers->sound | answers->recovering) & replicas;
     uint32_t synced = answering & ~answers->set_back; /* these have all that they have fsynced */
     uint32_t crashed = synced & answers->recovering;
     bool all_answer = (replicas & ~answering & ~answers->gone) == 0;
     uint32_t given_up = answers->gives_up_unsynced ? ~answering : answers->gone;
-    bool crashed_together = count((crashed | given_up) & replicas) >= majority;
+    bool crashed_together = popcount((crashed | given_up) & replicas) >= majority;
 
-    if (count(synced) <= count(replicas) - majority)
+    if (popcount(synced) <= popcount(replicas) - majority)
         return all_answer ? (struct recovery_plan){.kind = RECOVERY_FORKED, .sources = answering}
                           : waits;
     if (!all_answer && !crashed_together && !older_is_joint)
@@ -47,7 +42,7 @@ static struct recovery_plan plan_merge(uint32_t replicas, const struct recovery_
     uint32_t absent = replicas & ~answering & ~answers->gone;
     uint32_t synced = answering & ~answers->set_back;
     uint32_t served = answering & answers->set_back & answers->forked;
-    bool is_lossless = count(synced) >= count(replicas) - count(replicas) / 2;
+    bool is_lossless = popcount(synced) >= popcount(replicas) - popcount(replicas) / 2;
     if ((absent & ~(is_lossless ? answers->culprit : 0)) != 0)
         return waits;
     /* A replica that has served after its rollback goes first, because only it can tell its new
@@ -69,8 +64,8 @@ static struct recovery_plan plan_layout(const struct electorate *electorate, uns
     if (answers->forked != 0)
         return plan_merge(replicas, answers);
     unsigned wanted =
-        (unsigned)min_u64(electorate->layouts[at].f, count(replicas & ~answers->self));
-    if (wanted == 0 || count(answers->sound & replicas) < wanted)
+        (unsigned)min_u64(electorate->layouts[at].f, popcount(replicas & ~answers->self));
+    if (wanted == 0 || popcount(answers->sound & replicas) < wanted)
         return plan_without_quorum(replicas, older_is_joint, answers);
     return (struct recovery_plan){
         .kind = RECOVERY_FROM_QUORUM, .sources = answers->sound & replicas, .met = 1U << at};

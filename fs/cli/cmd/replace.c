@@ -139,15 +139,6 @@ static int check_roles(struct remote *remote, const char *node, const char *memb
     return EXIT_NO;
 }
 
-static bool recovery_waits(struct remote *remote)
-{
-    struct health health;
-    health_ask(remote, &health);
-    bool waits = health_find(&health, "recovery_waits") != NULL;
-    health_free(&health);
-    return waits;
-}
-
 /* Returns true if the newcomer runs, but too few members of the ring can vote to admit it, as when
  * one of two is dead, or one of three is dead and another cannot recover without it. */
 static bool waits_for_removal(struct remote *remote, const char *member, const char *newcomer)
@@ -156,7 +147,7 @@ static bool waits_for_removal(struct remote *remote, const char *member, const c
     const struct member_info *waiting = find_node(members, newcomer, true);
     bool waits = waiting != NULL && remote_find_in_ring(remote, members) &&
                  !waiting->in_ring.value && find_node(members, member, false) != NULL &&
-                 (verdict_ring_lacks_majority(members) || recovery_waits(remote));
+                 (verdict_ring_lacks_majority(members) || health_ask_for(remote, "recovery_waits"));
     report_free(members);
     return waits;
 }

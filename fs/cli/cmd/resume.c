@@ -34,15 +34,6 @@ static long long count_recovering(struct cli *cli)
     return recovering;
 }
 
-static bool waits_for_a_node(struct cli *cli)
-{
-    struct health health;
-    health_ask(cli->client.remote, &health);
-    bool waits = health_find(&health, "recovery_waits") != NULL;
-    health_free(&health);
-    return waits;
-}
-
 /* Returns an exit status. */
 static int await_recovery(struct cli *cli)
 {
@@ -51,7 +42,8 @@ static int await_recovery(struct cli *cli)
     while ((recovering = count_recovering(cli)) > 0) {
         uint64_t stalled_ms = stall_ms(&stall, (uint64_t)recovering);
         if (stalled_ms > WAITING_STALLED_MS ||
-            (stalled_ms > WAITING_BLOCKED_MS && waits_for_a_node(cli))) {
+            (stalled_ms > WAITING_BLOCKED_MS &&
+             health_ask_for(cli->client.remote, "recovery_waits"))) {
             client_say("%lld partitions have not recovered; see toystore status", recovering);
             return EXIT_NO;
         }

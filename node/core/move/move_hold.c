@@ -15,11 +15,6 @@
 
 /* ---- whom to take from ---- */
 
-static unsigned bits(uint32_t mask)
-{
-    return (unsigned)__builtin_popcount(mask);
-}
-
 /* The layouts that F owners must be asked of. While two are live, those of the older; after a raise
  * the own layout's besides. Who comes late, when the layout before is finished, takes from F owners
  * of that, which keeps everything until everybody holds; or, where these are no more to be had,
@@ -63,7 +58,7 @@ static unsigned wanted(const struct core *core, const struct hold *hold, unsigne
     uint32_t mask = hold->electorate.layouts[at].mask;
     int self = electorate_index(&hold->electorate, core->id);
     uint32_t own = self >= 0 ? (uint32_t)1 << self : 0;
-    unsigned others = bits(mask & ~own & ~hold_gone(core, hold));
+    unsigned others = popcount(mask & ~own & ~hold_gone(core, hold));
     unsigned f = hold->electorate.layouts[at].f;
     return hold->strict ? (unsigned)min_u64(f, others) : f;
 }
@@ -75,7 +70,8 @@ static bool enough(const struct core *core, const struct hold *hold)
     if (hold->mode != HOLD_TAKE)
         return (hold->taken & hold->sources) == hold->sources;
     for (unsigned i = 0; i < hold->electorate.layout_count; i++) {
-        bool met = bits(hold->taken & hold->electorate.layouts[i].mask) >= wanted(core, hold, i);
+        bool met =
+            popcount(hold->taken & hold->electorate.layouts[i].mask) >= wanted(core, hold, i);
         if ((hold->layouts_wanted >> i & 1) != 0 && met == hold->any_layout)
             return met;
     }
@@ -92,7 +88,7 @@ static bool useful(const struct core *core, const struct hold *hold, unsigned me
         return (hold->sources & bit) != 0;
     for (unsigned i = 0; i < hold->electorate.layout_count; i++)
         if ((hold->layouts_wanted >> i & 1) != 0 && (hold->electorate.layouts[i].mask & bit) != 0 &&
-            bits((hold->taken | hold->open) & hold->electorate.layouts[i].mask) <
+            popcount((hold->taken | hold->open) & hold->electorate.layouts[i].mask) <
                 wanted(core, hold, i))
             return true;
     return false;

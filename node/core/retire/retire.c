@@ -41,24 +41,13 @@ void retire_free(struct retire *retire)
 
 /* ---- words ---- */
 
-static bool hex_digit(uint8_t c, uint8_t *ret)
-{
-    if (c >= '0' && c <= '9')
-        *ret = (uint8_t)(c - '0');
-    else if (c >= 'a' && c <= 'f')
-        *ret = (uint8_t)(c - 'a' + 10);
-    else
-        return false;
-    return true;
-}
-
 static bool session_of_text(struct slice text, struct session *ret)
 {
     if (text.size != SESSION_TEXT_SIZE)
         return false;
     for (size_t i = 0; i < SESSION_SIZE; i++) {
-        uint8_t high, low;
-        if (!hex_digit(text.data[2 * i], &high) || !hex_digit(text.data[2 * i + 1], &low))
+        int high = hex_value(text.data[2 * i]), low = hex_value(text.data[2 * i + 1]);
+        if (high < 0 || low < 0)
             return false;
         ret->bytes[i] = (uint8_t)(high << 4 | low);
     }

@@ -74,10 +74,9 @@ void sweep_keep(struct core *core, const struct sweep_piece *piece, enum sweep_r
 static bool hex_bytes(const uint8_t *text, uint8_t *ret, size_t count)
 {
     for (size_t i = 0; i < 2 * count; i++) {
-        uint8_t c = text[i];
-        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'f')))
+        int digit = hex_value(text[i]);
+        if (digit < 0)
             return false;
-        uint8_t digit = (uint8_t)(c <= '9' ? c - '0' : c - 'a' + 10);
         ret[i / 2] = (uint8_t)(i % 2 == 0 ? digit << 4 : ret[i / 2] | digit);
     }
     return true;
