@@ -44,10 +44,8 @@ void selection_free(struct selection *selection)
 {
     path_map_free(&selection->chosen);
     link_origins_free(&selection->links);
-    MAP_EACH(entry, &selection->enclosing)
-    {
-        member_free(entry->value);
-    }
+    MAP_VALUES (void, value, &selection->enclosing)
+        member_free(value);
     map_free(&selection->enclosing);
     bucket_selection_free(&selection->buckets);
 }

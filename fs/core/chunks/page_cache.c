@@ -154,10 +154,8 @@ void page_cache_unref(struct page_cache *cache)
 {
     if (cache == NULL || --cache->refs > 0)
         return;
-    MAP_EACH(item, &cache->entries)
-    {
-        entry_free(item->value);
-    }
+    MAP_VALUES (void, value, &cache->entries)
+        entry_free(value);
     map_free(&cache->entries);
     map_free(&cache->durable);
     free(cache);

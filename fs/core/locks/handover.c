@@ -15,19 +15,14 @@ void locks_set_mode(struct fs *fs, enum locks_mode mode, struct toystore_op plac
     fs->locks->mode = mode;
     if (mode == LOCKS_PARKED)
         fs->locks->placeholder = placeholder;
-    LIST_EACH(link, &fs->locks->files)
-    {
-        struct file_locks *locked = file_locks_at(link);
+    LIST_ITEMS (struct file_locks, locked, &fs->locks->files, link)
         if (lock_pass_active(locked) || lock_needs_rewrite(locked))
             lock_pass_run(locked);
-    }
 }
 
 bool locks_are_settled(const struct fs *fs)
 {
-    LIST_EACH(link, &fs->locks->files)
-    {
-        const struct file_locks *locked = file_locks_at(link);
+    LIST_ITEMS (const struct file_locks, locked, &fs->locks->files, link) {
         bool has_entries = locked->ownership != OWNS_NOTHING;
         if (lock_pass_active(locked) || !list_empty(&locked->queue) || locked->replying > 0 ||
             lock_needs_rewrite(locked) || locked->entries_state != ENTRIES_CURRENT ||

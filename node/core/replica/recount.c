@@ -49,10 +49,8 @@ void recount_seek(struct recount *recount, struct slice from, struct slice end)
 
 void recount_end(struct recount *recount)
 {
-    MAP_EACH(entry, &recount->notes)
-    {
-        note_free(entry->value);
-    }
+    MAP_VALUES (void, value, &recount->notes)
+        note_free(value);
     map_free(&recount->notes);
     blob_unref(&recount->next);
     blob_unref(&recount->end);

@@ -123,9 +123,7 @@ bool commands_check(struct core *core,
 
 void commands_free(struct retire *retire)
 {
-    MAP_EACH(entry, &retire->commands)
-    {
-        command_free(entry->value);
-    }
+    MAP_VALUES (void, value, &retire->commands)
+        command_free(value);
     map_free(&retire->commands);
 }

@@ -58,9 +58,7 @@ struct sum_place sum_task_place(const struct sum_task *task, size_t index, struc
 static size_t take_replies(struct census *census)
 {
     size_t left = 0;
-    LIST_EACH(link, &census->tasks)
-    {
-        struct sum_task *task = sum_task_of(link);
+    LIST_ITEMS (struct sum_task, task, &census->tasks, link) {
         if (task->reply != NULL && task->kind == TASK_LOOKUP)
             census_take_entry(census, task);
         else if (task->reply != NULL &&

@@ -182,9 +182,7 @@ static void divide_files(struct core *core, struct coord_sum *sum, const struct 
 
 void sum_assign_tasks(struct core *core, struct coord_sum *sum)
 {
-    LIST_EACH(link, &sum->census.tasks)
-    {
-        struct sum_task *task = sum_task_of(link);
+    LIST_ITEMS (struct sum_task, task, &sum->census.tasks, link) {
         if (task->member != 0 || task->kind == TASK_LOOKUP)
             continue;
         if (task->kind == TASK_FILES)

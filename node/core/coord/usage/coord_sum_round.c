@@ -95,9 +95,7 @@ void sum_ask(struct core *core, struct operation *operation)
     struct coord_sum *sum = sum_of(operation);
     sum_assign_tasks(core, sum);
     sum->asked.size = 0;
-    LIST_EACH(link, &sum->census.tasks)
-    {
-        struct sum_task *task = sum_task_of(link);
+    LIST_ITEMS (struct sum_task, task, &sum->census.tasks, link) {
         uint64_t index = sum->asked.size;
         buf_append(&sum->asked, (const void *)&task, sizeof(struct sum_task *));
         if (task->kind == TASK_LOOKUP) {
