@@ -8,15 +8,6 @@
 
 #include <stdlib.h>
 
-void version_walk_open_io(struct store_io *io, struct remote *remote)
-{
-    struct vfs_config config = {.face = remote_face(remote),
-                                .snapshot = remote_is_past(remote),
-                                .durable = true,
-                                .strict = 1};
-    *io = (struct store_io){.remote = remote, .vfs = vfs_new(&config)};
-}
-
 const struct object_version *version_walk_next_data(const struct version_walk *walk, size_t *at)
 {
     const struct version_history *history = &walk->history;

@@ -36,7 +36,4 @@ char *version_walk_path(const char *bucket, const char *key, const struct versio
  * -ENOENT only if the version has been deleted since. */
 int version_walk_open(const struct version_walk *walk, const struct object_version *version,
                       struct reply *reply);
-/* Like store_io_open(), with the strict and durable vfs that versions_change() needs. */
-void version_walk_open_io(struct store_io *io, struct remote *remote);
-
 #endif

@@ -385,7 +385,7 @@ struct versions_outcome check_versions(struct cli *cli, const char *path, enum v
     checker.scratch.file = &checker.file.file;
     sorter_init(&checker.names, &checker.scratch);
     if (report->summary.problem.size == 0) {
-        version_walk_open_io(&checker.io, cli->client.remote);
+        store_io_open_durable(&checker.io, cli->client.remote, VFS_QUOTAS_COUNT);
         vfs_stat(checker.io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
                  &top);
         if (store_io_wait(&checker.io, &top) == 0)

@@ -156,7 +156,7 @@ bool key_versions_read_live(struct cli *cli, struct key_versions *versions)
 {
     struct path_view view = {0};
     const struct version_history *history = &view.history;
-    version_walk_open_io(&view.io, cli->client.remote);
+    store_io_open_durable(&view.io, cli->client.remote, VFS_QUOTAS_COUNT);
     int error = find_bucket(&view, cli->argv[1]);
     if (error == 0 && view.bucket) {
         versions_read_stored(view.bucket, view.key, &view.history, reply_store, next_reply(&view));

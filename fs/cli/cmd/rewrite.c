@@ -195,7 +195,7 @@ static void rewrite_all_versions(struct rewriter *rewriter)
     struct store_io io;
     struct version_walk walk = {.io = &io, .on_key = rewrite_versions, .arg = rewriter};
     struct reply top = {0};
-    version_walk_open_io(&io, rewriter->io.remote);
+    store_io_open_durable(&io, rewriter->io.remote, VFS_QUOTAS_COUNT);
     vfs_stat(io.vfs, (struct vfs_path){.text = rewriter->directory, .flags = VFS_FOLLOW},
              reply_store, &top);
     int error = store_io_wait(&io, &top);
