@@ -11,8 +11,8 @@ struct toystore;
 void node_offload(struct toystore *node, struct job *job);
 /* Like node_offload(), for a job that may wait for a descriptor for a few milliseconds. */
 void node_offload_io(struct toystore *node, struct job *job);
-/* Like node_offload(), for a job that reads the program's next request. It may wait for that for a
- * few milliseconds. */
+/* Like node_offload(), for a job that reads a mount's next FUSE request from the kernel. The job
+ * may block for a few milliseconds. */
 void node_offload_request(struct toystore *node, struct job *job);
 
 /* Calls `run`, which processes `size` bytes, and then `done`. Up to 32 KiB, both are called before

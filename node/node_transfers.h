@@ -5,7 +5,7 @@
 struct toystore;
 struct transfer_queues;
 
-/* Returns the node's queues (fs/core/chunks/transfer_queue.h). Use them on its thread. */
+/* Returns the chunk transfer queues that the node's file systems share. Use them on its thread. */
 struct transfer_queues *node_transfers(struct toystore *node);
 
 #endif

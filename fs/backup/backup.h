@@ -14,8 +14,8 @@ struct backup_options {
     bool is_live;          /* reads the current files instead of taking a snapshot */
 };
 
-/* Archives the snapshot that the client's connection shows. If it shows none, takes one if
- * possible, and otherwise archives the current files. */
+/* Writes a tar backup of options->directory, and returns an exit status. Reads the client's
+ * selected snapshot, or else a new snapshot, or the live files if none can be taken. */
 int backup_run(struct store_client *client, const struct backup_options *options);
 /* Checks that the backup index file `index` is missing or is from this cluster; returns an exit
  * status. Sets `ret_cluster` to the connected cluster's id, or to "" if that is unknown. */

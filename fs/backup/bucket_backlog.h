@@ -22,7 +22,7 @@ void bucket_backlog_add(struct bucket_backlog *backlog, const struct bucket_memb
  * end, or after an error of the temporary file, frees at->member and returns false. */
 bool bucket_backlog_next(const struct bucket_backlog *backlog, const char *top,
                          struct backlog_cursor *at);
-/* Removes the cursor's member from the backlog. */
+/* Removes from the queue the tar member that bucket_backlog_next() last read into `at`. */
 void bucket_backlog_drop(struct bucket_backlog *backlog, const struct backlog_cursor *at);
 /* Leaves the backlog empty and usable. */
 void bucket_backlog_free(struct bucket_backlog *backlog);

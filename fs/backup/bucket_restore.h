@@ -27,7 +27,7 @@ void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *re
 /* Restores an already decoded bucket member, and takes ownership. `reader` supplies the data. */
 void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
                             struct bucket_member *member);
-/* Returns true if the bucket at `path` exists, and has settings. */
+/* Returns true if `path` in the restore's target is an S3 bucket with stored settings. */
 bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path);
 /* Prepares for a file to replace the directory `path`: deletes now the object versions that the
  * archive removes at and below it. If locked versions remain, renames the directory. */

@@ -13,7 +13,8 @@ struct bucket_selection {
     struct map archives;      /* a set of the numbers of those that have selected members */
 };
 
-/* Updates the selected object versions from a bucket member of the archive with number `file`. */
+/* Reads a tar member about an S3 bucket from archive number `file`, and updates the set of object
+ * versions that a restore of selection->path will extract. */
 void bucket_selection_note(struct selection *selection, size_t file, struct tar_reader *reader,
                            const struct member *member);
 /* Restores the selected bucket settings and object versions. Call it after the selected files have

@@ -40,7 +40,7 @@ const struct stamp *bucket_stamps_get(const struct bucket_stamps *stamps,
 /* Sets the new index entry for version `id` of the current key. Returns the old one, or zeros. */
 struct stamp bucket_stamps_renew(struct bucket_stamps *stamps, const struct version_id *id,
                                  struct stamp stamp);
-/* Flags the current key's indexed versions as possibly lost, so they are not listed as removed. */
+/* Flags the S3 versions loaded by bucket_stamps_seek() as possibly lost rather than deleted. */
 void bucket_stamps_doubt_key(struct bucket_stamps *stamps);
 /* Replaces the index's bucket entries by those from bucket_stamps_renew(), and frees `stamps`. */
 void bucket_stamps_finish(struct bucket_stamps *stamps);

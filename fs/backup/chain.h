@@ -28,9 +28,9 @@ struct chain_position {
     bool target_has_files; /* which an archive without a label may have restored */
 };
 
-/* Returns true if the archive is a full backup that follows another chain in a directory. */
+/* Returns true if `link` is a full backup, and this restore's last archive is of another chain. */
 bool chain_starts_over(const struct chain_position *position, const struct chain_link *link);
-/* Returns false, after printing the reason, if restoring the archive now may lose changes. */
+/* Returns true if archive `file` may be restored next after `position`; else prints why not. */
 bool chain_admits(const struct chain_position *position, const struct label *label,
                   const char *file);
 /* Records in `position` that the restore of an archive begins. Call it before the first change. */

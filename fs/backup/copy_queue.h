@@ -28,8 +28,8 @@ struct copy_queue {
     size_t depth, capacity;
 };
 
-/* Returns the next entry, which is valid until the next call, or NULL at the end. Leaves out the
- * entries below a directory that cannot be read. */
+/* Returns the next changed file or directory to archive, valid until the next call, or NULL at the
+ * end. Skips everything below a directory that cannot be read. */
 struct copy_entry *copy_queue_next(struct copy_queue *queue);
 /* Starts a new lookup of the entry's file, whose result arrives in entry->found. */
 void copy_entry_look_up(struct copy_entry *entry);

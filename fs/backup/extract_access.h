@@ -16,14 +16,14 @@ struct narrowed_member {
     struct buf acl;
 };
 
-/* Determines which access restrictions of the source's parents the target lacks. Call it before
- * each archive, and before the target is created. `is_whole`: all members are to be restored.
- * Prints the cause of a failure, and returns an exit status. */
+/* Finds the access restrictions that the backed-up directory's parents had and the restore's target
+ * lacks. Call it before each archive, and before the target is created. `is_whole`: the whole
+ * archive is restored. Prints the cause of a failure, and returns an exit status. */
 int extract_access_begin(struct extraction *extraction, const struct label *label, bool is_whole);
 
-/* Returns `member`, or a copy in *room whose permissions exclude the users whom the source's
- * parents kept out. For a hard link, restricts the existing file; if that fails, prints the cause
- * and returns NULL. */
+/* Returns the tar `member`, or a copy in *room whose permissions exclude the users who could not
+ * traverse the backed-up directory's parents. For a hard link, restricts the already restored file
+ * instead; if that fails, prints the cause and returns NULL. */
 const struct member *extract_access_limit(struct extraction *extraction,
                                           const struct member *member,
                                           struct narrowed_member *room);

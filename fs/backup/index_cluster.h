@@ -13,7 +13,7 @@ struct index_cluster {
     enum index_format format; /* one that the release of its active protocol version reads */
 };
 
-/* Asks the node for its cluster. Returns an exit status, after printing the cause of a failure. */
+/* Reads the cluster's id and backup index format. Prints any failure; returns an exit status. */
 int index_cluster_read(struct store_client *client, struct index_cluster *ret);
 /* Returns EXIT_DONE if `index`, which is the local file `name` and describes `directory`, is known
  * to be from this cluster. Otherwise prints the reason. */

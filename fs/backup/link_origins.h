@@ -17,7 +17,7 @@ struct link_origins {
 
 void link_origins_init(struct link_origins *links);
 void link_origins_free(struct link_origins *links);
-/* Records a file or hard link of the archive. After the last, call link_origins_end_archive(). */
+/* Records a tar member for resolving hard links. Call link_origins_end_archive() after the last. */
 void link_origins_note(struct link_origins *links, const struct member *member);
 void link_origins_end_archive(struct link_origins *links, uint64_t file);
 /* Replaces *number, the position of a hard link in archive `file`, by that of the member with its

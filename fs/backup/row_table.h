@@ -77,8 +77,8 @@ struct row_cursor {
 bool row_cursor_next(struct row_cursor *at);
 /* Moves forward until the cursor is not before `path`. Returns the row of that path, or NULL. */
 struct row *row_cursor_seek(struct row_cursor *at, const char *path);
-/* Returns the row of the ancestor that is `steps` up, or the current row for 0; NULL above the top.
- */
+/* Returns the row of the directory `steps` levels above the cursor's path (0: the row of that path
+ * itself), or NULL if that is above the root. */
 struct row *row_cursor_above(const struct row_cursor *at, size_t steps);
 /* Returns a second cursor, whose first row is the next one of `at`. */
 struct row_cursor row_cursor_fork(const struct row_cursor *at);

@@ -29,7 +29,7 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
  * false if an archive is broken. Other failures are counted in `extraction`. */
 bool selection_extract(struct selection *selection, struct extraction *extraction,
                        enum verification verification);
-/* Returns true if `path` has been selected from the archive with this number. */
+/* Returns true if a partial restore is to extract `path` from archive number `file`. */
 bool selection_takes(struct selection *selection, const char *path, size_t file);
 void selection_free(struct selection *selection);
 

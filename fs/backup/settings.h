@@ -18,7 +18,7 @@ struct directory_settings settings_of_file(const struct settings *settings, stru
 struct directory_settings settings_of_node(const struct settings *settings,
                                            const struct vfs_node *directory);
 
-/* Finds the class that the directory `path` inherits. Returns false after printing the cause. */
+/* Gets the storage class that `path` inherits. On failure, prints why and returns false. */
 bool settings_inherited(struct store_client *client, const struct settings *settings,
                         const char *path, uint8_t ret_class[CLASS_SETTINGS]);
 /* Appends a pax record with the directory's quota and storage class, unless it has neither. */

@@ -6,7 +6,7 @@
 
 /* Returns `bytes` without the zeros at their beginning. */
 struct slice trailer_skip_zeros(struct slice bytes);
-/* Returns true if `blocks` begin with a header that has the name of our global headers. */
+/* Returns true if `blocks` begin with a tar header named "PaxHeaders/global" (PAX_GLOBAL_NAME). */
 bool trailer_is_global_header(struct slice blocks);
 /* Returns true if `blocks` begin like a backup of any release. */
 bool trailer_is_backup(struct slice blocks);

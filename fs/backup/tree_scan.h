@@ -33,12 +33,12 @@ struct tree_scan {
     struct scratch_array handles;
 };
 
-/* Walks the tree below `top`, and merges the entries into `rows`, which keep their indexed
- * attributes. A file that the previous scan has left as ROW_LOST stays so. */
+/* Walks the tree below `top`, and merges each path into `rows`, keeping the attributes that the
+ * backup index has for it. A file that the previous scan marked ROW_LOST keeps that mark. */
 void tree_scan_run(struct tree_scan *scan, struct store_io *io, struct vfs_node *top,
                    struct row_table *rows, struct tree_scan_options options);
-/* Completes the zeroed `reply` like vfs_stat() of the row's directory, and returns its error. If
- * `io` has an overlay, the node may belong to another vfs; see vfs_of(). */
+/* Looks up the scanned directory `row` into the zeroed `reply`, like vfs_stat(). Returns 0 or a
+ * negative errno. The resulting vfs_node may belong to another snapshot's vfs; use vfs_of(). */
 int tree_scan_open(const struct tree_scan *scan, const struct row *row, struct reply *reply);
 void tree_scan_free(struct tree_scan *scan);
 

@@ -36,7 +36,7 @@ char *bucket_name_aside(const struct store_io *io, const char *name);
 /* Prints that the directory `path` was renamed to `new_path` because it has locked versions. */
 void bucket_announce_aside(const char *path, const char *new_path);
 
-/* Reads the settings into bucket->settings, from which *ret borrows. */
+/* Reads an S3 bucket's settings; *ret borrows bucket->settings. Returns 0 or a negative errno. */
 int bucket_read_settings(struct bucket *bucket, struct bucket_settings *ret);
 /* Returns true if the bucket is known to have no record of settings. That record is never deleted,
  * so it is lost, or about to be put for the first time. */
@@ -47,9 +47,9 @@ bucket_settings_done_fn bucket_on_settings;
 /* Sets *ret_key to the next key that has stored versions, or to NULL after the last one, and the
  * walk then starts over. The caller frees it. */
 int bucket_next_key(struct bucket *bucket, char **ret_key);
-/* Reads the stored versions of a key. One whose data is lost is SAVED_UNREADABLE, and the others
- * are SAVED_ELSEWHERE. Sets *ret_file, unless it is NULL, to the version of the visible file. The
- * caller frees *ret whatever the result. */
+/* Reads the version list of the S3 object `key`; returns 0 or a negative errno. Versions with lost
+ * data are SAVED_UNREADABLE, the others SAVED_ELSEWHERE. *ret_file, unless NULL, gets the version
+ * of the file at the key's path. The caller frees *ret whatever the result. */
 int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,
                     struct toystore_op *ret_file);
 /* Opens the data of a version, and leaves the file in bucket->call. -ENOENT: it has been deleted.

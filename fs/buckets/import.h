@@ -30,8 +30,8 @@ enum import_authority {
     IMPORT_ADDS     /* it has settings of its own, which are only added to */
 };
 
-/* Imports the settings. Lifecycle rules are stored paused; the bucket's own active ones stay unless
- * it follows or `replaces_rules` is set. Returns true on success. */
+/* Merges `wanted` into the S3 bucket's settings; returns true on success. Lifecycle rules are
+ * stored paused, and replace existing ones only with IMPORT_FOLLOWS or `replaces_rules`. */
 bool import_settings(struct import *import, const struct bucket_settings *wanted,
                      enum import_authority authority, bool replaces_rules);
 /* Enables the bucket's paused lifecycle rules, and prints and logs that. False on failure. */
@@ -55,8 +55,8 @@ bool key_import_begin(struct key_import *ret, struct import *import,
                       const struct saved_key *wanted);
 /* Returns true if the bucket lacks the data of wanted->versions[at], and can import it. */
 bool key_import_needs(const struct key_import *key, size_t at);
-/* Imports the newest version by copying the file at the key's path. Returns false, without counting
- * a failure, if that file's size or mtime is not the expected one. */
+/* Imports an S3 object's newest version by copying the file already at the object's path. Returns
+ * false, without counting a failure, if its size or mtime differs from key->wanted. */
 bool key_import_from_file(struct key_import *key);
 
 /* Begins to import the data of wanted->versions[at]. Continue with any number of key_import_write()
@@ -69,10 +69,10 @@ void key_import_discard(struct key_import *key);
 /* Imports the key's delete markers, locks and tags. A version keeps its unexpired retention unless
  * the imported one is at least as strong in both mode and date. */
 void key_import_complete(struct key_import *key);
-/* Deletes own.versions[at], unless it is locked. */
+/* Deletes key->own.versions[at] from the target S3 bucket, unless an object lock protects it. */
 void key_import_remove(struct key_import *key, size_t at);
-/* Records that the file at the key's path is its newest version, if that is so at the source. The
- * file must have come from the same source. Returns false if the bucket has a newer version. */
+/* Marks the file at an S3 object's path as its newest version, if it is so in the source bucket.
+ * The file must come from that source. Returns false if the target has a newer version. */
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);
 

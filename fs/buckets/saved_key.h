@@ -45,7 +45,7 @@ void saved_key_free(struct saved_key *saved);
 /* Adds the versions to `ret`, which maps the bytes of an ID to its struct saved_version. */
 void saved_key_index(const struct saved_key *saved, struct map *ret);
 
-/* Returns true if `path` can be a key, or with `may_be_empty`, the path of a directory. */
+/* Returns true if `path` is a valid S3 object key or, with `may_be_empty`, directory path. */
 bool saved_path_is_valid(struct slice path, bool may_be_empty);
 /* Returns true if `a` and `b` are the same object version, perhaps in different clusters. The ID
  * alone is not enough, because S3 reuses the ID "null". */

@@ -27,7 +27,7 @@ void input_close(struct input *input);
  * call, and is shorter than `piece_size` only at the end of the input. Returns false if the
  * connection is lost, or if a read has failed, which sets input->error. */
 bool input_next(struct input *input, struct slice *ret_piece);
-/* Like remote_run(), but reads ahead meanwhile. */
+/* Runs the event loop until *finished like remote_run(), and prefetches standard input. */
 bool input_run(struct input *input, const bool *finished);
 
 #endif

@@ -10,8 +10,9 @@
 #define FIELDS_uncounted_quota(F) F(REQUIRED, BYTES, path) F(REQUIRED, BOOL, counting)
 REPORT_DECLARE(uncounted_quota)
 
-/* Counts the directory with this prefix, and passes the result to `done`. Waits for as long as the
- * node answers, which ends a count that makes no progress. */
+/* Requests the usage of the directory with key prefix `prefix`, and of up to `lines` of its
+ * subdirectories, and passes it to `done`. Blocks while the node answers; the node aborts a stalled
+ * count. Returns false if the connection is lost. */
 bool usage_count(struct remote *remote, struct slice prefix, unsigned lines, toystore_done_fn *done,
                  void *arg);
 /* Lists the quotas whose usage is not known yet. The list belongs to `arena`, and is unknown if the

@@ -14,8 +14,8 @@ struct health {
     uint64_t work_mark; /* changes while any node makes progress with a rebalance */
 };
 
-/* Collects the members' reports, and makes a verdict. Also records the losses that this machine has
- * queued, and passes the most relevant warning to waiting_because(). */
+/* Assesses the cluster's health from its members' reports. Also records the data losses queued on
+ * this machine, and passes the most relevant warning to waiting_because(). */
 void health_ask(struct remote *remote, struct health *ret);
 void health_free(struct health *health);
 

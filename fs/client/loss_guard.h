@@ -22,7 +22,7 @@ int loss_guard_check(struct store_client *client, const char *copy);
 int loss_guard_check_removals(struct store_client *client, const char *copy,
                               const struct removals *removals);
 
-/* Sets *ret_id to the id of the loss that was acknowledged last, or to 0 if there is none. */
+/* Gets the id of the last acknowledged data loss, or 0 if none. Returns an exit status. */
 int loss_guard_last_acknowledged(struct store_client *client, const char *copy, uint64_t *ret_id);
 /* Sets *ret_may_explain if a loss that was acknowledged after the loss `id` may be the cause of one
  * of the removals. Call it after loss_guard_check_removals(). */
@@ -32,8 +32,8 @@ int loss_guard_check_acknowledged(struct store_client *client, const char *copy,
 int loss_guard_check_outdated(struct store_client *client, const char *copy, uint64_t id,
                               bool *ret_is_outdated);
 
-/* Reads the current record of losses, and prints nothing. With TOYSTORE_OK, *ret_number is the last
- * loss that has no paths or may explain one of the removals, or 0 if there is none. */
+/* Checks silently whether paths in `removals` may have been lost and not deleted. With TOYSTORE_OK,
+ * *ret_number is the last data loss that may explain one or lists no paths, or 0. */
 enum toystore_status loss_guard_find(struct store_client *client, const struct removals *removals,
                                      unsigned long long *ret_number);
 

@@ -22,8 +22,8 @@ struct removals {
     bool has_hard_link;
 };
 
-/* Adds a path below removals->directory that is missing now, is of another kind, or is another
- * directory. `may_be_linked`: the file may have had other names. */
+/* Records that a mirror or backup would remove `path`, relative to removals->directory, because the
+ * source has deleted or replaced it. `may_be_linked`: it may have had other hard links. */
 void removals_add(struct removals *removals, const char *path, bool may_be_linked);
 bool removals_are_empty(const struct removals *removals);
 void removals_free(struct removals *removals);

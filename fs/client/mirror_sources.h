@@ -8,8 +8,8 @@
 
 /* Stores the path of a mirror's source in the cluster. Ignores errors: it only saves a search. */
 void mirror_source_record(struct store_client *client, const char *directory);
-/* Reads the path with this hash into ret->text, which is "" if none is recorded. Returns 0 or a
- * negative errno. The caller clears *ret. */
+/* Reads the path of a mirror's source directory, given its hash, into ret->text; "" if none is
+ * recorded. Returns 0 or a negative errno. The caller clears *ret. */
 int mirror_source_read(struct store_io *io, uint32_t hash, struct reply *ret);
 
 #endif

@@ -53,17 +53,17 @@ struct pending *remote_send(struct remote *remote, enum wire_method method, stru
 bool remote_lost(struct remote *remote, const char *why);
 /* Ignores the late reply to a request whose callback argument `done_arg` is about to be freed. */
 void remote_forget(struct remote *remote, const void *done_arg);
-/* Like remote_lost(), for the negative errno of the face's submit(). */
+/* Marks the connection unusable because a request could not be submitted. Returns false. */
 bool remote_submit_failed(struct remote *remote, int error);
 bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
 
 bool remote_say_hello(struct remote *remote);
-/* Queues another Hello if the cluster's time is stale. Does not wait for the reply. */
+/* Requests the cluster's time with a Hello if our estimate is stale. Does not await the reply. */
 void remote_refresh_clock(struct remote *remote);
 
 int64_t remote_clock_wall_ns(const struct remote_clock *clock);
 bool remote_clock_is_stale(const struct remote_clock *clock);
-/* Call these for each Hello and its reply. */
+/* These time each Hello request and its reply, to estimate the cluster's clock. */
 void remote_clock_on_request(struct remote_clock *clock);
 void remote_clock_on_reply(struct remote_clock *clock, const struct frame *frame);
 

@@ -15,8 +15,8 @@ _Noreturn void run_stop_disconnected(const struct store_client *client);
 /* Makes run_stop() and run_exit() call `before_exit` with the exit status. */
 void run_at_exit(void (*before_exit)(int status));
 
-/* From now on, a failure of spill_space() ends the process before anything is read from it. Long
- * work in that space also serves the connection and its timers, as a blocking call does. */
+/* Makes an error of the scratch file (spill_space()) end the process before bad data is read. Also
+ * keeps the client's connection and timers served during long work on that file. */
 void run_watch_spill(const struct store_client *client);
 
 /* The progress bar of this process. run_stop() ends its line. */

@@ -12,8 +12,8 @@ struct stripe {
     bool has_zones;
 };
 
-/* Reads the stripe and replica counts. On failure, prints the cause and sets
- * client->exit_status. */
+/* Reads the cluster's erasure coding stripe and replication factor. On failure, prints the cause,
+ * sets client->exit_status and returns false. */
 bool stripe_read(struct store_client *client, struct stripe *ret);
 
 #endif

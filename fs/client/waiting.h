@@ -29,7 +29,7 @@ void waiting_sleep(unsigned ms);
 /* Returns how many "waiting for" lines were printed, so that a redraw does not overwrite one. */
 unsigned waiting_lines(void);
 
-/* The connection calls these after another `ms` without a useful reply, and after such a reply. */
+/* These count the time that `node` has not answered, for a "waiting for" message, and reset it. */
 void waiting_on_silence(const char *node, uint64_t ms);
 void waiting_on_reply(void);
 

@@ -33,7 +33,8 @@ void key_digests_init(struct key_digests *digests);
 void key_digests_add(struct key_digests *digests, const struct saved_key *saved);
 /* Sorts the added keys into digests->keys and digests->digests. No key may be added afterwards. */
 void key_digests_seal(struct key_digests *digests);
-/* Hashes the keys into slots, and returns each slot's sum of digests. The caller frees them. */
+/* Hashes the S3 keys into `slot_count` slots, and returns an array with each slot's sum of digests
+ * (little-endian), to compare two copies of a bucket. The caller frees it. */
 uint64_t *key_digests_sum(const struct key_digests *digests, size_t slot_count);
 void key_digests_free(struct key_digests *digests);
 

@@ -5,8 +5,8 @@
 #include "mirror/format/plan.h"
 #include "mirror/trees.h"
 
-/* Reads the extended attributes and link targets of the items with `described` set. `items` has one
- * item for each entry of `scanned`. */
+/* Reads into `items` the extended attributes and symlink targets that a mirror needs: those of
+ * items with `described` set. Item i belongs to entry i of `scanned`. Exits on failure. */
 void describe_items(struct plan_items *items, struct scanned_tree *scanned);
 
 #endif

@@ -27,7 +27,8 @@ struct receive_options {
 
 /* Mirrors the directory's current state, after finishing any interrupted transfer. */
 void mirror_send(struct store_client *client, const struct send_options *options);
-/* Serves a sender on standard input and output, or promotes the directory. */
+/* Runs `toystore receive`: updates a mirror from the sender on standard input and output, or with
+ * options->promote, promotes the mirror for a failover. */
 void mirror_receive(struct store_client *client, const struct receive_options *options);
 
 #endif

@@ -23,7 +23,7 @@ struct run {
     struct receiver_lock *lock;
 };
 
-/* Fills in `run` for a directory, and checks that the cluster can mirror. */
+/* Initializes a mirror send or receive of `directory`. Exits if the cluster cannot mirror. */
 void run_begin(struct run *run, struct store_client *client, const char *directory);
 
 /* Arranges for the sender's exit status to be recorded in the cluster, for `toystore status`.

@@ -9,11 +9,11 @@
 void trees_open_snapshot(struct scanned_tree *scanned, const struct run *run, uint64_t time_us,
                          enum scanned_tree_damage damage);
 void trees_open_live(struct scanned_tree *scanned, const struct run *run, enum vfs_quotas quotas);
-/* Makes `scanned` read directories that other mirrors write to from their snapshots in `cuts`
- * (overlay.h). NULL stands for the snapshots that are confirmed now. */
+/* Makes `scanned` read each target directory of another mirror from its snapshot in `cuts`, to
+ * avoid half-applied updates. NULL selects each target's last fully received snapshot. */
 void trees_overlay(struct scanned_tree *scanned, const struct received_cuts *cuts);
-/* Makes the directory `path` the root of `scanned`. Returns false if nothing has that name. With an
- * overlay, `path` must be the mirrored directory. */
+/* Makes `path` the root of `scanned`. Returns false if it is missing; exits if it is not a
+ * directory. After trees_overlay(), `path` must be the mirrored directory. */
 bool trees_find_directory(struct scanned_tree *scanned, const char *path);
 /* Handles a failed call on a scanned tree: exits with advice if the snapshot being sent is
  * unreadable, or if space has run out. Returns for any other failure. */

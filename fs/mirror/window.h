@@ -18,16 +18,16 @@ struct window {
     size_t started, finished;
 };
 
-/* Returns the reply for one more call, which the caller starts at once: it resolves its paths
- * first, because that may block. If the call fails, the run stops with a message that names `entry`
- * of `tree`. */
+/* Reserves one of WINDOW_SIZE slots for a concurrent vfs call, and returns the struct for its
+ * result. Start the call at once; resolve its paths beforehand, because that may block. If the call
+ * fails, the process exits with a message that names `entry` of `tree`. */
 struct reply *window_add(struct window *window, const struct tree *tree, uint32_t entry);
 /* Like window_add(), for a link, rename or unlink of `entry`. First waits for such calls on the
  * same file of `tree`, with which it would conflict. */
 struct reply *window_add_name_change(struct window *window, const struct tree *tree,
                                      uint32_t entry);
 void window_drain(struct window *window);
-/* Waits for the calls in progress, and ignores their results. The replies stay valid. */
+/* Waits for the pending vfs calls from window_add(), ignoring errors. Their replies stay valid. */
 void window_abandon(struct window *window);
 
 #endif

@@ -24,7 +24,7 @@ struct md5_request {
     struct list link;
 };
 
-/* Allows jobs on half of the `processors`. The others are needed to receive and store the data. */
+/* Initializes a queue that computes the MD5 of uploads on up to half of the `processors`. */
 void md5_queue_init(struct md5_queue *queue, struct toystore *node, long processors);
 /* Does md5_add() for the request's input, and then calls its `done`, never before this returns. The
  * request, its stream and its data must stay valid and untouched until then. */

@@ -23,9 +23,9 @@ struct orderly_stop {
 
 /* Stops accepting requests, and starts the 30 s for those in progress, without waiting for them. */
 void orderly_stop_begin(struct orderly_stop *stop);
-/* Drains the requests and then their background work. Returns early if the node has stopped. */
+/* Drains HTTP and S3 requests, then their background work. Returns early if the node stopped. */
 void orderly_stop_run(struct orderly_stop *stop);
-/* Lets the servers serve again, after a handover has failed. */
+/* Makes the HTTP and S3 servers accept requests again, after a mount's handover has failed. */
 void orderly_stop_undo(struct orderly_stop *stop);
 
 #endif

@@ -21,7 +21,7 @@ void s3_parking_init(struct s3_parking *parking, struct vfs_pool *pool);
 void s3_parking_put(struct s3_parking *parking, const char *upload_id, struct vfs *vfs,
                     struct vfs_file *file);
 void s3_parking_clear(struct s3_parking *parking); /* closes all files now */
-/* Removes the upload's newest vfs and open file from the cache, and returns them; or NULL. */
+/* Takes back the vfs and open file that s3_parking_put() last cached for an upload, or NULL. */
 struct vfs *s3_parking_take(struct s3_parking *parking, const char *upload_id,
                             struct vfs_file **ret_file);
 

@@ -59,7 +59,7 @@ struct clone {
 };
 
 /* ---- clone.c ---- */
-/* Ends a running task, so that another can start. `failure` is NULL after a success. */
+/* Ends the cloning of one entry, so that another can start. `failure` is NULL after a success. */
 void task_end(struct task *task, const struct reply *failure);
 /* Suspends a running task, and starts it again after the task `first` has ended. */
 void task_wait_for(struct task *task, struct task *first);

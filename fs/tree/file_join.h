@@ -27,8 +27,8 @@ void file_join_offer(struct file_join *join, const struct toystore_op *file, uin
 void file_join_want(struct file_join *join, const struct toystore_op *file, uint32_t entry);
 /* Performs the queued lookups. Call it after the last file_join_offer() and file_join_want(). */
 void file_join_seal(struct file_join *join);
-/* Returns the next entry whose file has a value, in ascending order. After the last one, frees the
- * join and returns false. */
+/* Gets the next file_join_want() entry whose FILEID matches a file_join_offer(), with its value, in
+ * ascending entry order. After the last one, frees the join and returns false. */
 bool file_join_next(struct file_join *join, struct file_match *ret);
 
 #endif

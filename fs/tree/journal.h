@@ -8,10 +8,11 @@
 
 enum { JOURNAL_SIZE_MAX = 512 * 1024 };
 
-/* Reads the pending cleanups of tree `id`, and calls `done` as internal_record_read() does. */
+/* Reads the cleanup journal of trash list entry `id`. Calls `done` like internal_record_read(). */
 void journal_read(const struct store_face *face, uint64_t id, internal_record_done_fn *done,
                   void *arg);
-/* Durably replaces the journal of tree `id` by a copy of `notes`; deletes it if they are empty. */
+/* Durably replaces the cleanup journal of trash list entry `id`, a tree being deleted or cloned, by
+ * a copy of `notes`, and then calls `done`. Empty `notes` delete the journal. */
 void journal_write(const struct store_face *face, uint64_t id, struct slice notes,
                    internal_record_done_fn *done, void *arg);
 

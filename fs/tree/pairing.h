@@ -11,9 +11,9 @@ struct entry_map pair_by_path(const struct tree *from, const struct tree *to);
  * root to the root. Both trees are of one store. If several files have that FILEID, prefers the one
  * with the same name in the same directory. */
 struct entry_map pair_by_file(const struct tree *from, const struct tree *to);
-/* Maps each file of `new` to its earlier state in `old`, one to one and by their first names: the
- * file with its FILEID, or else a directory that it has replaced. Entries that are in the map
- * `excluded` (or NULL) stay unpaired. */
+/* Maps the entries of `new` one to one to their earlier versions in `old`, by FILEID. A re-created
+ * directory maps to the one that it replaced. Of a file's hard links, only the first is mapped.
+ * Entries in `excluded`, which may be NULL, stay unmapped. */
 struct entry_map pair_with_earlier(const struct tree *new, const struct tree *old,
                                    const struct entry_map *excluded);
 

@@ -97,15 +97,16 @@ static inline bool reap_is_in_place(const struct reap *reap)
 
 /* ---- reap.c ---- */
 
-/* Calls `on_progress`, and returns true unless this pass over the tree must end early. */
+/* Reports a tree deletion's progress to `on_progress`. Returns false if this pass must stop. */
 bool reap_goes_on(struct reap *reap);
-/* Enters `state`, or CLOSE if the pass must end early. */
+/* Moves a tree deletion to `state`, or to REAP_CLOSE if reap_goes_on() returns false. REAP_SETTLE
+ * is entered in either case. */
 void reap_move_on(struct reap *reap, unsigned state);
-/* Records the error that the reaper reports if it cannot finish. */
+/* Saves the error to report if the tree cannot be deleted. `ends_pass` aborts the current walk. */
 void reap_record_failure(struct reap *reap, const char *name, int error, const char *why,
                          bool ends_pass);
-/* Records the error of a call, unless it has lost a race. A name that has changed, or a directory
- * that has got an entry, is left to the next pass. An outage ends this pass. */
+/* Saves the error of a vfs call on `name` during a tree deletion. Ignores races such as -ENOENT or
+ * -ENOTEMPTY, which the next pass over the tree handles. A cluster outage ends this pass. */
 void reap_record_result(struct reap *reap, const char *name, const struct vfs_result *result);
 
 /* ---- reap_calls.c ---- */
@@ -114,7 +115,8 @@ struct item *reap_item_new(struct reap *reap, struct item *parent, const char *n
 void reap_item_free(struct item *item); /* NULL is allowed */
 void reap_items_add(struct items *items, struct item *item);
 void reap_items_clear(struct items *items); /* frees the items */
-/* Runs `start` for the items in their order, and enters `next_state` once all calls have ended. */
+/* Starts an asynchronous call per item with `start`, in order. The tree deletion enters
+ * `next_state` once each call has ended with reap_call_end(). */
 void reap_call_for_each(struct reap *reap, const struct items *items, item_fn *start,
                         unsigned next_state);
 /* Counts the item's call as ended, and starts further ones. Must come last in the callback of each

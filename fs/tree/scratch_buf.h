@@ -47,10 +47,10 @@ struct scratch_reader {
     uint64_t window_at;
 };
 
-/* Gives the cursor the next `size` bytes, or all that are left. Call it before each record. It
- * invalidates slices of the window, and a bad cursor stays bad. */
+/* Buffers at least the next `size` bytes, or all that are left, for reader->cursor. Call it before
+ * decoding each record. Invalidates slices decoded earlier; does not clear cursor.bad. */
 void scratch_reader_fill(struct scratch_reader *reader, size_t size);
-/* Returns the offset in `from` of a byte of the window. */
+/* Converts `byte`, a pointer into the buffer reader->window, to an offset in reader->from. */
 uint64_t scratch_reader_offset(const struct scratch_reader *reader, const uint8_t *byte);
 
 #endif

@@ -37,9 +37,9 @@ struct trash_claim {
     } current, next;
 };
 
-/* Returns a random number for an entry's `id`. */
+/* Returns a random, nonzero id for a trash list entry or for the owner of one. */
 uint64_t trash_id_new(const struct store_face *face);
-/* Initializes a claim on `entry`, whose slices are borrowed for as long as the claim is used. */
+/* Initializes a lease on a trash list entry, without taking it. Borrows the entry's slices. */
 void trash_claim_init(struct trash_claim *claim, const struct store_face *face,
                       const struct trash_entry *entry);
 /* Applies `action` to the trash list; one call at a time. After a successful ADD, TAKE or RENEW,

@@ -31,7 +31,7 @@ struct trash_job_options {
 
 void trash_job_start(const struct trash_job_options *options);
 
-/* Returns the path at which the copy `id` for the path `target` is built. The caller frees it. */
+/* Returns the temporary path beside `target` at which clone `id` is built. The caller frees it. */
 char *trash_copy_path(uint64_t id, struct slice target);
 
 #endif

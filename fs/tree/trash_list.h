@@ -45,7 +45,7 @@ struct trash_list {
 bool trash_list_decode(struct slice value, struct trash_list *ret);
 void trash_list_encode(const struct trash_list *list, struct buf *out);
 struct trash_entry *trash_list_find(struct trash_list *list, uint64_t id); /* or NULL */
-/* Appends an entry whose id is not listed. Returns false if the list is full for its kind. */
+/* Appends `entry`, whose id must be new. Returns false at TRASH_ENTRIES_MAX or TRASH_TREES_MAX. */
 bool trash_list_add(struct trash_list *list, const struct trash_entry *entry);
 void trash_list_remove(struct trash_list *list, uint64_t id);
 

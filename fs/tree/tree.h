@@ -66,7 +66,7 @@ uint32_t tree_add(struct tree *tree, uint32_t parent, struct slice name,
                   const struct tree_entry *like);
 void tree_set_primary(struct tree *tree, uint32_t entry, uint32_t primary);
 void tree_set_attributes(struct tree *tree, uint32_t entry, struct tree_attributes attr);
-/* Finds hard links: entries with the same file record and `part` get the same `primary`. */
+/* Points each hard link's `primary` at the first entry for its file in the same snapshot. */
 void tree_join_links(struct tree *tree);
 
 struct tree_entry tree_get(const struct tree *tree, uint32_t entry);
@@ -79,7 +79,7 @@ uint32_t tree_lookup(const struct tree *tree, const char *path);
 /* Returns the path of an entry, below the path `top`. The caller frees it. */
 char *tree_path(const struct tree *tree, uint32_t entry, const char *top);
 
-/* Hashes the names, hard links and attributes below the top, except for access times. */
+/* Hashes the names, hard links and attributes (except atime) of all entries but the root. */
 uint64_t tree_shape_digest(const struct tree *tree);
 /* Hashes tree_shape_digest() and each entry's FILEID and version. Two trees of one store with equal
  * digests are equal in all respects. */

@@ -67,7 +67,7 @@ void walker_skip(struct walker *walker);
 /* Ends the walk early: the remaining steps are the WALK_LEAVE of each entered directory, and
  * WALK_END. Like every WALK_END, that one comes only when no call is in progress. */
 void walker_stop(struct walker *walker);
-/* Returns true if a call is in progress, so that `wake` will run. */
+/* Returns true if a lookup or listing is pending, so the walk's `wake` callback will run. */
 bool walker_is_busy(const struct walker *walker);
 /* Frees a walker that is not busy, or whose store has stopped. Accepts NULL. */
 void walker_free(struct walker *walker);

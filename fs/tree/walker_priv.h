@@ -64,7 +64,7 @@ struct visit *visit_new(struct walker *walker, struct visit *parent, const struc
 /* Frees the walk's state for an entry and those below it, each once its call ends. Accepts NULL. */
 void visit_drop(struct visit *visit);
 void visit_free(struct visit *visit);
-/* Starts the lookup of `path`, for an entry whose listing gave no node. */
+/* Starts a vfs_stat() of `path`, for a walked entry that its listing left without a vfs_node. */
 void visit_resolve(struct visit *visit, struct vfs *vfs, struct vfs_path path);
 /* Starts the entry's lookup, or the read of its next directory page, if it needs either. */
 void visit_request(struct visit *visit);

@@ -20,14 +20,16 @@ enum {
     INTERVAL_TEXT_SIZE = 32
 };
 
-/* Parses the stored record, or returns NULL if it is malformed. The caller releases the result. */
+/* Parses the JSON of the expected backup and mirror intervals. Returns NULL if it is malformed. The
+ * caller releases the result. */
 json_t *job_intervals_decode(struct slice value);
-/* Returns the job's interval, or 0 if no run is expected. `intervals` may be NULL. */
+/* Returns the expected time between runs of a backup or mirror job, or 0 if no run is expected.
+ * `intervals` may be NULL, for the defaults. */
 int64_t job_interval_s(const json_t *intervals, const char *job);
 /* Returns when the job's own interval was set, or 0 if it has none. */
 int64_t job_interval_since_s(const json_t *intervals, const char *job);
 void job_interval_set(json_t *intervals, const char *job, int64_t interval_s, int64_t now_s);
-/* Returns true if `job` is the name of one mirror. */
+/* Returns true if `job` names a single mirror, and not JOB_BACKUP or JOB_MIRRORS (all mirrors). */
 bool job_is_one_mirror(const char *job);
 /* Formats an interval as `toystore config` accepts it: "36h", "1w" or "none". */
 const char *job_interval_format(int64_t interval_s, char ret[INTERVAL_TEXT_SIZE]);

@@ -28,7 +28,7 @@ typedef void bucket_settings_done_fn(void *arg, int error, const char *why,
  * several times. A new `lifecycle` must last until the call's `done`. */
 typedef int bucket_settings_edit_fn(void *arg, struct bucket_settings *settings);
 
-/* Reads the settings. -EPROTO: a newer toystore wrote them. */
+/* Reads a bucket's versioning, lock and lifecycle settings. -EPROTO: a newer release wrote them. */
 void bucket_settings_read(struct vfs_node *bucket, bucket_settings_done_fn *done, void *arg);
 /* Changes the settings durably, and passes the new ones to `done`. Starts the trusted clock before
  * it stores object lock or lifecycle rules. With object lock, it also confirms the bucket's name

@@ -18,8 +18,8 @@ struct cleanup_note {
 };
 
 void cleanup_note_encode(const struct cleanup_note *note, struct buf *out);
-/* Reads the next note, whose slices borrow from the cursor. Returns false at the end, and then sets
- * cursor->bad if the rest is malformed. After true, the caller frees ret->pieces. */
+/* Decodes the next journaled file deletion; its slices borrow from `cursor`. After true, the caller
+ * frees ret->pieces. Returns false at the end, or with cursor->bad set if malformed. */
 bool cleanup_note_next(struct cursor *cursor, struct cleanup_note *ret);
 
 #endif

@@ -56,11 +56,11 @@ struct clock_estimate {
     uint64_t at_ns; /* monotonic */
     uint64_t confirmations;
 };
-/* Advances the estimate to the monotonic time `now_ns`, and merges it with the record, which has
- * just been read. Returns true if the record has changed and should be stored. */
+/* Advances this process's `estimate` of the trusted time to the monotonic time `now_ns`, and merges
+ * it with the cluster's freshly read `record`. Returns true if `record` must be stored. */
 bool clock_record_advance(struct clock_record *record, struct clock_estimate *estimate,
                           uint64_t now_ns, int64_t wall_ns);
-/* Makes `wall_ns` the trusted time. */
+/* Sets the clock by which object locks expire to `wall_ns`, which an administrator confirmed. */
 void clock_record_confirm(struct clock_record *record, int64_t wall_ns);
 
 /* ---- the record (trusted_clock.c) ---- */
@@ -68,15 +68,15 @@ void clock_record_confirm(struct clock_record *record, int64_t wall_ns);
 /* With an `error`, `why` has the cause in words and `time` is NULL; treat no lock as ended. */
 typedef void trusted_clock_done_fn(void *arg, int error, const char *why,
                                    const struct trusted_time *time);
-/* Reads the time, with one get that a lease usually answers. `face` must be live. -ENOENT: the
- * clock has not been started, so no bucket has ever had object lock or lifecycle rules. */
+/* Reads the cluster's trusted time, by which object locks and lifecycle rules expire. `face` must
+ * not be a snapshot's. -ENOENT: the clock was never started, as no bucket has used either. */
 void trusted_clock_read(const struct store_face *face, trusted_clock_done_fn *done, void *arg);
 /* Like trusted_clock_read(), but starts the clock at the wall clock if it has not been started. */
 void trusted_clock_start(const struct store_face *face, trusted_clock_done_fn *done, void *arg);
 
 /* ---- trusted_clock_keeper.c ---- */
 
-/* Periodically advances the clock's record. Call it before the node runs, or on its thread. */
+/* Starts a timer that advances the trusted clock. Call before the node runs, or on its thread. */
 struct clock_keeper *clock_keeper_start(struct toystore *node);
 void clock_keeper_free(struct clock_keeper *keeper); /* after the node was freed; accepts NULL */
 

@@ -7,22 +7,22 @@
 #include "rules/annex.h"
 #include "vfs/vfs_install.h"
 
-/* Finds an annex of `bucket`, a top-level directory, for use as `at`. An installation in it fails
- * with -ENOENT if the bucket has been removed. -EOPNOTSUPP: it must be made, and a member is older
- * than protocol version 7. */
+/* Looks up an annex, a hidden directory with a bucket's versions or uploads, for vfs_path.at.
+ * vfs_install() in it fails with -ENOENT once `bucket`, a top-level directory, is removed.
+ * -EOPNOTSUPP: it must be created, and a member is older than protocol version 7. */
 void vfs_annex(struct vfs_node *bucket, enum annex_kind kind, enum vfs_missing missing,
                vfs_done_fn *done, void *arg);
 
-/* Finds or makes the directory for a file that must count against every quota above `key`. That is
- * the bucket's annex, or inside it the annex of the innermost directory of `key` that has a quota.
- * The result's `bytes` is its path from the bucket's annex: empty, or names that end with "/". */
+/* Finds or creates a hidden directory (annex) whose files count against every quota above `key`:
+ * the bucket's, or nested in it that of the innermost directory of `key` with a quota. The result's
+ * `bytes` is its path from the bucket's annex: empty, or names that end with "/". */
 void vfs_annex_for(struct vfs_node *bucket, const char *key, enum annex_kind kind,
                    vfs_done_fn *done, void *arg);
 
-/* Removes the directories inside an annex, if it has no files. A missing annex is no error.
- * -ENOTEMPTY: it has files. */
+/* Removes the subdirectories of the bucket's hidden directory `kind`, if it has no files. Succeeds
+ * if that directory does not exist. -ENOTEMPTY: it has files. */
 void vfs_annex_prune(struct vfs_node *bucket, enum annex_kind kind, vfs_done_fn *done, void *arg);
-/* Like vfs_annex_prune(), and then removes the annex. Only for a bucket that has been removed. */
+/* Removes the hidden directory `kind` of an already removed bucket. -ENOTEMPTY: it has files. */
 void vfs_annex_remove(struct vfs_node *bucket, enum annex_kind kind, vfs_done_fn *done, void *arg);
 
 #endif

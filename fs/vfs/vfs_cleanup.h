@@ -9,17 +9,18 @@
 #include "vfs/cleanup_note.h"
 #include "vfs/vfs.h"
 
-/* Encodes the cleanup note for removing `path` into the result's `bytes`; empty: none is needed. */
+/* Encodes a journal entry with which vfs_resume_cleanup() can free the data of `path` if a crash
+ * follows its removal. The entry is in the result's `bytes`; empty if none is needed. */
 void vfs_note_removal(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
-/* Resumes the background deletion of the noted file's record and chunks, if it has no name left. */
+/* Resumes deleting the record and chunks of the file in `note`, if the file has no name left. */
 void vfs_resume_cleanup(struct vfs *vfs, const struct cleanup_note *note, vfs_done_fn *done,
                         void *arg);
 
 /* Returns the number of failed requests so far, as the `mark` for vfs_finish_cleanups(). */
 uint64_t vfs_cleanup_mark(const struct vfs *vfs);
-/* Does all background work of removals now, without the usual pause for readers. Fails if the
- * cluster has not answered some request since `mark`, because a cleanup may then be unfinished. One
- * such call at a time. */
+/* Deletes the records and chunks of removed files now, without the grace period for readers. Fails
+ * if any request went unanswered since vfs_cleanup_mark() returned `mark`, because some may then
+ * remain. One such call at a time. */
 void vfs_finish_cleanups(struct vfs *vfs, uint64_t mark, vfs_done_fn *done, void *arg);
 
 #endif

@@ -8,12 +8,12 @@
 
 #include "vfs/vfs.h"
 
-/* Like vfs_prune(), but stops at a directory that is not expendable. Removes nothing if the list of
- * quotas or of storage classes is corrupt. */
+/* Removes empty directories like vfs_prune(), but stops at one whose quota, storage class or
+ * attributes would be lost. Removes nothing if the list of quotas or of classes is corrupt. */
 void vfs_prune_expendable(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
                           vfs_done_fn *done, void *arg);
-/* Removes an empty directory. -ECANCELED: it is not expendable, or does not have `if_version`.
- * Fails if the list of quotas or of storage classes cannot be read. */
+/* Removes an empty directory. -ECANCELED: it does not have `if_version`, or has a quota, storage
+ * class or attributes that would be lost. Fails if the quotas or classes cannot be read. */
 void vfs_rmdir_expendable(struct vfs *vfs, struct vfs_path path, struct toystore_op if_version,
                           vfs_done_fn *done, void *arg);
 

@@ -8,8 +8,8 @@
 
 /* Appends the handle of a directory to `out`. */
 void vfs_handle_of(const struct vfs_node *directory, struct buf *out);
-/* Like vfs_stat() of the directory, with one read unless it was renamed. -ENOENT: it was removed.
- * The node does not know the directories above it, so create no entry below it. */
+/* Like vfs_stat() of the directory with this vfs_handle_of() handle, even if renamed. -ENOENT: it
+ * was removed. The resulting vfs_node lacks its ancestors, so create no entry below it. */
 void vfs_stat_handle(struct vfs *vfs, struct slice handle, vfs_done_fn *done, void *arg);
 
 /* Finds the current key of a directory or regular file, as `kind` says, from its FILEID and an

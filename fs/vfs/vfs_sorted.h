@@ -12,10 +12,10 @@ struct vfs_sorted_range {
     size_t limit;        /* at least 1; more than VFS_LIST_MAX counts as that */
 };
 
-/* Gives entries with only a `name` and the kind in `attr.st_mode`, in the order of their positions.
- * Unless the result's `next` is 0, more may follow from the position in `bytes`, even after an
- * empty page. -EOPNOTSUPP: the index cannot answer, because a member is older or is still building
- * it, or because the vfs shows a snapshot. */
+/* Lists one page of a directory from the sorted name index. Entries have only `name` and the type
+ * in `attr.st_mode`. Unless the result's `next` is 0, continue with its `bytes` as range->from,
+ * even after an empty page. -EOPNOTSUPP: a member is too old for the index or is still building it,
+ * or the vfs shows a snapshot. */
 void vfs_list_sorted(struct vfs_node *directory, const struct vfs_sorted_range *range,
                      vfs_done_fn *done, void *arg);
 

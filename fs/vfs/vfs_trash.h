@@ -4,9 +4,9 @@
 
 #include "vfs/vfs.h"
 
-/* Finds the trash, for use as `at`. -ENOENT: nothing has ever been moved there. */
+/* Looks up the hidden directory of trees that await deletion. -ENOENT: it was never created. */
 void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
-/* Like vfs_stat(), but fails as vfs_move_to_trash() would for a bucket with versions. */
+/* Like vfs_stat(), but fails with -EPERM if `path` is an S3 bucket that has object versions. */
 void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 /* Moves an entry into the trash as `name`, which must be unused. For a directory, that is atomic
  * and durable. Errors: -EBUSY for the root; -EPERM for a bucket with versions. */

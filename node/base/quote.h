@@ -31,13 +31,13 @@ const char *quote_shell_bytes(struct slice name);
  * begins with a dash. */
 const char *quote_shell_operand(struct slice name);
 
-/* For a sentence that may already contain quoted names, such as a log message or a warning from
- * another member. Escapes only unsafe characters, so a second call changes nothing. */
+/* Escapes control characters and invalid UTF-8 in a message, but not quotes or backslashes, so
+ * quoted names in it stay as they are and a second call changes nothing. */
 const char *quote_text(const char *text);
 const char *quote_text_bytes(struct slice text);
 
-/* For JSON, which holds only UTF-8. A name that is not UTF-8 is sent as quote_escaped(), and the
- * key with the suffix "_hex" has its quote_hex(). json_bytes() in json.h does that. */
+/* Returns `bytes` as hexadecimal digits, valid for QUOTE_RESULTS quote calls on this thread.
+ * json_bytes() uses it for the "_hex" key beside a name that is not UTF-8. */
 const char *quote_hex(struct slice bytes);
 /* Reverses quote_hex(), up to the first character that is no digit. The bytes are not safe to
  * print. They end with a NUL, and last like the other results. */
@@ -50,9 +50,9 @@ void quote_append_json(struct buf *out, struct slice encoded);
 /* Returns a copy of `bytes`, for a caller that has found that they need no quoting. */
 const char *quote_nothing(struct slice bytes);
 
-/* Returns true if `bytes` has no unsafe character. */
+/* Returns true if `bytes` is valid UTF-8 without control, line-break or bidi control characters. */
 bool quote_is_safe(struct slice bytes);
-/* Returns true for an unsafe code point. */
+/* Returns true for a code point that can control a terminal, break a line or reorder text. */
 bool quote_is_unsafe_character(uint32_t character);
 
 #endif

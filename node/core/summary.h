@@ -19,7 +19,8 @@ void summary_scan_partitions(struct core *core, struct resume resume);
 /* Saves the in-memory Merkle trees and counts for the next start, if possible, and stops the node.
  * The data directory must be marked clean, and all commits must have ended. */
 void summary_store_and_stop(struct core *core);
-/* Adds the META_SUMMARY rows to `batch`. `partitions` is from summary_scan_partitions(). */
+/* Adds the in-memory Merkle trees and index counts to `batch`, so that the next start need not scan
+ * for them. `partitions` is the result of summary_scan_partitions(). */
 void summary_put(const struct core *core, const struct core_event *partitions, struct batch *batch);
 
 /* The parts of a stored summary, which they borrow from. A zeroed one supplies nothing. */
@@ -29,8 +30,8 @@ struct summary {
     struct slice sections[RECOUNT_IDS];
 };
 
-/* Decodes the summary that a clean stop has stored. Returns false, and zeroes *ret, if it is
- * corrupt or not from the previous run. Call it before this start records its nonce. */
+/* Decodes the Merkle trees and counts saved by a clean stop. Returns false, and zeroes *ret, if
+ * they are corrupt or not from the previous run. Call it before this run records its nonce. */
 bool summary_open(const struct core *core, struct slice stored, struct summary *ret);
 /* Loads the Merkle trees and counts from `summary`, and starts index scans for the missing ones.
  * Calls `on_first_page` once per index (RECOUNT_IDS), when it is loaded or one page is read. */

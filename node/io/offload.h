@@ -25,7 +25,7 @@ void offload_work(struct driver *driver, struct work *work);
 void offload_job(struct driver *driver, struct job *job);
 /* Like offload_job(), for a job that may wait for a descriptor for a few milliseconds. */
 void offload_io(struct driver *driver, struct job *job);
-/* Like offload_io(), for a job that reads the program's next request, which may be a small one. */
+/* Runs `job`, which reads a mount's next FUSE request, on a worker thread; see offload_io(). */
 void offload_request(struct driver *driver, struct job *job);
 /* Frees unused bulk buffers now and then. Call it in each iteration of the event loop. */
 void offload_trim(struct offload *offload, uint64_t now_ms);

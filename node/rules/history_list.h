@@ -14,7 +14,8 @@ static inline uint64_t minus(uint64_t a, uint64_t b)
 struct snapshot *history_list_find(struct history_settings *settings, uint64_t at_us);
 /* Returns the first wall-clock time from `time_us` on that is not yet the label of a snapshot. */
 uint64_t history_list_free_label(const struct history_settings *settings, uint64_t time_us);
-/* Adds the snapshot in order, with a label that no other has. The list must have room. */
+/* Inserts `snapshot` into settings->snapshots, which must have room, in ascending order of at_us.
+ * Raises its label (time_us) until that is unique. Returns the inserted element. */
 struct snapshot *history_list_insert(struct history_settings *settings, struct snapshot snapshot);
 /* Removes the snapshots that are neither automatic, named nor held. */
 void history_list_prune(struct history_settings *settings);

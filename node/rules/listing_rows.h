@@ -33,8 +33,9 @@ void listing_row_of_key(struct buf *out, enum listing_range range, struct slice 
 void listing_range_end(struct buf *out, enum listing_range range, struct slice directory);
 /* Appends the key that `row` would have in LISTING_MAIN. Returns false for a LISTING_SORTED row. */
 bool listing_main_row(struct buf *out, struct slice row);
-/* Like listing_decode(), for a row of any range. From a sorted row, `name` is the position, and
- * only `kind`, `sloppy`, the file type and TOYSTORE_FLAG_MOVING are set. */
+/* Decodes any row of the directory listing index; returns false if it is malformed. A
+ * LISTING_SORTED row gives only `name` (the S3 sort key), `kind`, `sloppy`, the file type and
+ * TOYSTORE_FLAG_MOVING. */
 bool listing_row_decode(struct slice row, struct slice value, struct listing *ret);
 
 void listing_position(struct buf *out, struct slice name, bool is_directory);

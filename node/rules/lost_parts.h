@@ -24,7 +24,7 @@ static inline size_t lost_parts_count(struct slice list)
     return list.size / LOST_PART_SIZE;
 }
 uint64_t lost_parts_at(struct slice list, size_t index);
-/* Appends an id, in any order. */
+/* Appends the id of a lost chunk, page or record. Call lost_parts_sort() after the last one. */
 void lost_parts_append(struct buf *list, uint64_t id);
 /* Sorts the list, and removes duplicates. */
 void lost_parts_sort(struct buf *list);

@@ -42,7 +42,7 @@ struct recovery_plan {
     unsigned met;     /* bits of the electorate's layouts in which the sources have every write */
 };
 
-/* Returns true if the sources must stop serving, and their registers are merged by rules/fork.h. */
+/* Returns true if the recovery merges diverged replicas, which must stop serving meanwhile. */
 static inline bool recovery_merges(enum recovery_kind kind)
 {
     return kind == RECOVERY_MERGE || kind == RECOVERY_FORKED;

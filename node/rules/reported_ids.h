@@ -16,7 +16,8 @@ struct reported_id {
 
 /* Returns the id of the file to which the lost record, chunk or extent page `key` belongs. */
 struct reported_id reported_id_of(struct slice key, bool is_live);
-/* Returns true if the list has the id, or for a loss in snapshots, the id of the live file. */
+/* Returns true if `list`, of the files reported lost, has `id`. The report of a live file also
+ * covers its loss in snapshots. */
 bool reported_files_cover(struct slice list, struct reported_id id);
 
 #endif

@@ -34,13 +34,13 @@ __attribute__((format(printf, 2, 0))) void warning_line_vformat(struct warning_l
 /* Splits a warning into its problem and its `remedy`, with which `line` ends. An earlier release
  * reports no remedy (NULL); the line is then split at the first "; " outside parentheses. */
 void warning_line_parse(struct warning_line *ret, struct slice line, const char *remedy);
-/* Returns the remedy, which is empty if the line has none. */
+/* Returns the part of a health warning that says what to do; empty if there is none. */
 const char *warning_line_remedy(const struct warning_line *line);
 
-/* Like quote_name(), for a path in a problem. A long path loses its middle. */
+/* Quotes `path` like quote_name(), for a health warning. Cuts the middle out of a long path. */
 const char *warning_path(const char *path);
-/* Like quote_shell_operand(), for a path in a remedy. Returns NULL if the result would be longer
- * than WARNING_OPERAND_MAX; suggest a command without the path then. */
+/* Shell-quotes `path` like quote_shell_operand(), for a command that a health warning suggests.
+ * Returns NULL if the result exceeds WARNING_OPERAND_MAX bytes; then omit the path. */
 const char *warning_operand(const char *path);
 
 #endif

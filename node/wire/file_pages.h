@@ -79,11 +79,11 @@ static inline bool chunk_is_sparse(uint64_t size, uint64_t live)
 /* Decodes and removes the first of `extents`. One without a chunk must lie within the record's
  * `patch_size` inline bytes. Returns 0 or -EBADMSG. */
 int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret);
-/* These decode the row with the number `index`, and check nothing. */
+/* These decode row `index` of a page of a file's extent or usage tree, without any checks. */
 struct file_extent file_extent_row(struct slice rows, size_t index);
 struct chunk_usage file_usage_row(struct slice rows, size_t index);
 struct file_page file_index_row(struct slice rows, size_t index);
-/* Returns true if `rows` are well-formed, in order, and of one tree and one height. */
+/* Returns true if a file tree's child pointers are valid, in order, and of one tree and height. */
 bool file_index_is_valid(struct slice rows);
 
 /* Returns the offset at which a row of the extent tree ends, in a page of this height. */
@@ -105,7 +105,7 @@ static inline bool file_extent_continues(const struct file_extent *extent,
            extent->checksum == next->checksum;
 }
 
-/* These append one row. */
+/* These append one encoded row of a file's extent tree or chunk usage tree to `out`. */
 void file_extent_put(struct buf *out, const struct file_extent *extent);
 void file_usage_put(struct buf *out, const struct chunk_usage *usage);
 void file_index_put(struct buf *out, const struct file_page *page);
@@ -114,19 +114,19 @@ void file_page_put(struct buf *out, const struct file_page *page); /* FILE_PAGE_
 /* ---- pages ---- */
 
 size_t file_row_size(enum file_tree tree, unsigned height);
-/* Returns the size of the page's value. */
+/* Returns the encoded size in bytes of a page of a file's extent or usage tree. */
 size_t file_page_size(const struct file_page *page);
-/* Appends the value of a page with these rows. */
+/* Appends an encoded page of a file's extent or usage tree: its header, if any, and `rows`. */
 void file_page_encode(struct buf *out, enum file_tree tree, unsigned height, struct slice rows);
-/* Checks the value of any page, and fills in `ret` except for the name and the checksum. Returns 0
- * or -EBADMSG. */
+/* Validates an encoded page of a file's extent or usage tree, and describes it in *ret, except for
+ * its name and checksum. Returns 0 or -EBADMSG. */
 int file_page_describe(struct slice value, struct file_page *ret);
 /* Returns true if `value` is well-formed and agrees with `page`, the row that refers to it. Does
  * not compare the checksum. */
 bool file_page_fits(const struct file_page *page, struct slice value);
-/* Returns the rows in a value that fits `page`. */
+/* Returns a file tree page's rows: `value`, which must pass file_page_fits(), minus its header. */
 struct slice file_page_rows(const struct file_page *page, struct slice value);
-/* Returns the summary of the valid rows of a page at this height, which may be any number. */
+/* Returns the range and totals of any number of valid rows of a file's extent or usage tree. */
 struct page_summary file_rows_summary(enum file_tree tree, unsigned height, struct slice rows);
 
 #endif

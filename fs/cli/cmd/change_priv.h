@@ -6,15 +6,16 @@
 
 /* Prints that the connection to `node` has failed. */
 int change_lost_node(const char *node, const struct remote *remote);
-/* Prints that a guard cannot find out `fact`, and therefore refuses. */
+/* Prints that nothing was changed because `node` cannot report `fact`. Returns EXIT_NO_QUORUM. */
 int change_cannot_check(const struct remote *remote, const char *node, const char *fact);
-/* Returns the exit status for a change that was answered with `status`, which is not OK. */
+/* Returns the exit status for a cluster layout change that has failed with `status`. */
 int change_exit_of(enum toystore_status status);
 
-/* Asks for the change `what`, prints the answer, and adds both to the log of changes. */
+/* Sends the layout change `what` ("join", "leave", "remove" or "copies") to `node`, prints the
+ * answer, and records both in the cluster's change log. Returns an exit status. */
 int change_request(struct remote *remote, const char *node, const char *what, const char *member,
                    const struct change_options *options);
-/* Follows an accepted removal to its end, unless --no-wait is given. */
+/* Waits for the rebalance after removing `member`, unless --no-wait. Returns an exit status. */
 int change_finish_removal(struct remote *remote, const char *node, const char *member,
                           const struct change_options *options);
 

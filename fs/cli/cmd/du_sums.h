@@ -24,7 +24,7 @@ void du_sums_init(struct du_sums *sums);
 void du_sums_free(struct du_sums *sums);
 /* Adds an output line for the subdirectory `name`, even if it is empty. */
 void du_sums_add_line(struct du_sums *sums, struct slice name);
-/* Counts the item `id` in the total, and in the output line of the subdirectory `name`, if any. */
+/* Adds `sizes` to the total and to subdirectory `name`, if any, once per inode or chunk `id`. */
 void du_sums_add(struct du_sums *sums, struct slice name, struct slice id, struct du_sizes sizes);
 void du_sums_finish(struct du_sums *sums);
 /* Gets the next subdirectory and its sizes, by descending physical size; returns false at the end.

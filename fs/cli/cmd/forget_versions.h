@@ -37,16 +37,17 @@ struct key_versions {
     unsigned polls;
 };
 
-/* Reads the current object versions of the command's path. Call it before reading any snapshot. */
+/* Reads the S3 object versions that the path given to `toystore history --forget` has now. Call it
+ * before reading any snapshot. On failure, prints the cause and returns false. */
 bool key_versions_read_live(struct cli *cli, struct key_versions *versions);
 /* Adds the object versions that `path` has in the snapshot `time_us` and that are deleted now. Sets
  * *ret_shows_live if the snapshot's file at `path` equals a version that still exists. */
 bool key_versions_collect(struct cli *cli, struct key_versions *versions, const char *path,
                           uint64_t time_us, bool *ret_shows_live);
-/* Finds the path that the key has in a snapshot, where its bucket may have another name, or a
- * symbolic link in the command's path may be missing. *ret is NULL if the snapshot lacks the
- * bucket; the caller frees it. Call this after the command's path has been collected in all
- * snapshots. */
+/* Sets *ret to the path that the S3 object of `versions` has in the snapshot `time_us`, where its
+ * bucket may have another name, or to NULL if the bucket is absent. The caller frees *ret. Call
+ * this after key_versions_collect() of the user's path in all snapshots. On failure, prints the
+ * cause and returns false. */
 bool key_versions_find_path(struct cli *cli, struct key_versions *versions, uint64_t time_us,
                             char **ret);
 /* Prints which old contents of the key remain after the deleted versions have been erased, and what

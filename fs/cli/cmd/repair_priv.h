@@ -47,18 +47,18 @@ bool repair_find_sites(struct round *round, const char *node);
 void repair_site_begin(struct round *round, struct site *site);
 /* Asks the node to begin, continue or report its repair, and updates site->progress. */
 void repair_site_ask(struct round *round, struct site *site, enum round_step step);
-/* Updates site->progress, and waits for a node that restarts. */
+/* Fetches a node's repair progress into site->progress; tries to reconnect if it restarts. */
 void repair_site_poll(struct round *round, struct site *site);
 
 /* ---- repair_poll.c ---- */
-/* Polls each node that is not done. Returns false if nothing is left to wait for. */
+/* Polls each node whose repair is unfinished. Returns false if none is left to wait for. */
 bool repair_poll(struct round *round, bool json, bool terminal);
 
 /* ---- repair_print.c ---- */
-/* Prints the node's totals. */
+/* Prints a node's repair totals: partitions compared, and values scrubbed, corrupt and repaired. */
 void repair_print_site(const struct site *site, bool json);
-/* Explains the unreferenced chunks that remain according to a node's `progress`. Returns false if
- * the node could not check all. */
+/* Prints why a node's repair has left unreferenced chunks on disk, if it has. Returns false if the
+ * node could not check every chunk for references. */
 bool repair_print_sweep(const struct repair_report *progress);
 /* Redraws the terminal's line with the progress of all nodes. */
 void repair_print_bar(const struct round *round);

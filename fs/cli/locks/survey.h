@@ -75,7 +75,8 @@ __attribute__((format(printf, 2, 3))) void survey_note_gap(struct lock_survey *s
                                                            const char *format, ...);
 bool survey_parse_id(struct slice id, struct toystore_op *ret);
 void survey_format_id(const struct toystore_op *file, char ret[OP_TEXT_SIZE + 1]);
-/* Finds or adds a file. Returns NULL if `id` is no file's, or not the one that was asked for. */
+/* Finds or adds the lock listing's entry for the FILEID `id`, given as text. Returns NULL if `id`
+ * is not a file's, or if survey->only restricts the listing to another file. */
 struct locked_file *survey_file(struct lock_survey *survey, struct slice id);
 void survey_free(struct lock_survey *survey);
 

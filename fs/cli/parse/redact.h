@@ -10,8 +10,8 @@
 enum { REDACT_MATCH_MIN = 16 };
 
 enum option_class { OPTION_IS_UNKNOWN, OPTION_IS_FLAG, OPTION_HAS_VALUE };
-/* Classifies the name of an option of a node or mount. No known option has a secret as its value.
- */
+/* Returns whether the node or mount option `name` is a flag, takes a value, or is unknown. No known
+ * option has a secret as its value, so a bug report may show those. */
 enum option_class redact_classify_option(const char *name);
 
 enum log_format {
@@ -19,7 +19,7 @@ enum log_format {
     LOG_OF_SYSTEM,  /* a file of syslog */
     LOG_OF_JOURNAL  /* the journal, with systemd's lines about the node's service */
 };
-/* Appends the log lines of nodes and mounts in `text`, without quoted configuration errors. */
+/* Copies toystore's own log lines to `out`, minus rejected option text, which may be secret. */
 void redact_log(struct slice text, enum log_format format, struct buf *out);
 
 /* Appends `text` without the `secrets`, or their beginnings of at least REDACT_MATCH_MIN bytes, and

@@ -34,7 +34,7 @@ void fact_send(enum fact_kind kind, const char *name, const char *value);
 __attribute__((format(printf, 1, 2))) void part_send(const char *name_format, ...);
 
 /* ---- in the command ---- */
-/* Adds an item to the bug report, except an empty FACT_PART or a duplicate of another kind. */
+/* Copies an item into the bug report. Skips empty files (FACT_PART) and duplicate non-files. */
 void facts_add(struct facts *facts, enum fact_kind kind, const char *name, const char *value);
 /* Runs and frees collector jobs. Adds their results to `facts`, and FACT_MISSING for failures. */
 void facts_collect(struct facts *facts, struct jobs *jobs, unsigned timeout_ms);

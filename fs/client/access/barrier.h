@@ -35,13 +35,13 @@ struct barriers {
 
 /* In these functions, `acl` is the file's access ACL, or empty. */
 
-/* Adds a directory's search permissions to the list, unless they exclude no further user. */
+/* Adds a directory's search permissions to `barriers`, if they keep out any further user. */
 void barriers_add(struct barriers *barriers, const struct stat *attr, struct slice acl);
-/* Removes the barriers that keep out no user whom this directory admits. */
+/* Drops from `barriers` the search restrictions that a directory with `attr` and `acl` implies. */
 void barriers_remove_implied(struct barriers *barriers, const struct stat *attr, struct slice acl);
-/* Changes the owner, group and mode in *attr so that the file gives nothing to users whom a barrier
- * keeps out. Returns false if that is so already. Otherwise appends the file's new access ACL to
- * `ret_acl`, unless it needs none. */
+/* Restricts the owner, group and mode in *attr, so that a copy admits no user whom its source's
+ * parent directories (`barriers`) keep out. Returns false if nothing had to change. Otherwise
+ * appends the copy's new access ACL to `ret_acl`, unless it needs none. */
 bool barriers_narrow(const struct barriers *barriers, struct stat *attr, struct slice acl,
                      struct buf *ret_acl);
 

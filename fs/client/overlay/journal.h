@@ -24,7 +24,7 @@ struct journal {
 struct scratch_rows journal_new_staged(struct scratch *scratch);
 struct staged journal_staged_at(const struct journal *journal, uint64_t index);
 
-/* Appends the journal, which ends with the encoded `plan`. */
+/* Serializes a mirror receiver's journal to `out`, followed by its encoded `plan` of changes. */
 void journal_encode(const struct journal *journal, const struct scratch_buf *plan,
                     struct scratch_buf *out);
 /* Decodes a mirror's journal, and sets *ret_plan_at to the offset of its plan of changes. Returns

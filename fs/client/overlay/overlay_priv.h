@@ -27,9 +27,11 @@ struct overlay {
     struct redirect *redirects;
 };
 
-/* Completes the zeroed `reply` like vfs_stat() of `path`, which starts at the root of the store. */
+/* Like vfs_stat() of `path`, from the store's root, but hides a mirror's partly applied changes.
+ * Stores the result in `reply`, which must be zeroed. */
 void overlay_stat(struct overlay *overlay, const char *path, struct reply *reply);
-/* Returns the overlay's replacement for the directory at `path`, or NULL if it has none. */
+/* Returns the directory that readers get in place of `path`, to hide a mirror's partly applied
+ * changes; NULL if `path` is read as it is. */
 struct redirect *overlay_find_redirect(const struct overlay *overlay, struct slice path);
 
 #endif

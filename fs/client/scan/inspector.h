@@ -14,10 +14,10 @@ struct inspector {
     size_t started, taken;
 };
 
-/* Returns the result of vfs_inspect_open() for the next entry. The reply and its file are valid
- * until the next call. It can have an error only in a scanned tree with DAMAGE_HIDES. */
+/* Returns the next file of inspector->entries, opened and with its attributes, valid until the next
+ * call. An unreadable file ends the process, or with DAMAGE_HIDES is returned as an error. */
 struct opened inspector_next(struct inspector *inspector);
-/* Frees the last reply. All entries must have been taken. */
+/* Releases the last file that inspector_next() opened. The iteration must be complete. */
 void inspector_end(struct inspector *inspector);
 
 static inline bool inspector_has_more(const struct inspector *inspector)

@@ -28,10 +28,11 @@ struct node_source {
     void *arg;
 };
 
-/* Returns the node of a directory. The last NODE_CACHE_RESULTS results are valid. */
+/* Returns the vfs_node of the directory with index `entry` in a scanned tree; a miss blocks on
+ * lookups through `source`. Borrowed: only the last NODE_CACHE_RESULTS results stay valid. */
 struct vfs_node *node_cache_get(struct node_cache *cache, struct node_source source,
                                 uint32_t entry);
-/* Adds the node of a directory, and takes over the reference. */
+/* Caches `node` for the directory with index `entry` in a scanned tree. Takes the reference. */
 void node_cache_put(struct node_cache *cache, uint32_t entry, struct vfs_node *node);
 void node_cache_clear(struct node_cache *cache);
 

@@ -100,7 +100,7 @@ static inline struct vfs *scanned_tree_vfs(const struct scanned_tree *scanned, s
 
 /* ---- calls ---- */
 
-/* Waits for a call, and returns its error. Stops the run if the cluster does not answer. */
+/* Waits for a vfs call, and returns its error. Exits the process if the cluster is unreachable. */
 int scanned_tree_try(struct scanned_tree *scanned, struct reply *reply);
 /* Waits for a vfs call, and exits the process if it has failed. The message names `entry` of
  * `tree`, which is scanned->tree or another tree of scanned->directory. */

@@ -22,11 +22,11 @@ struct leaf_edits {
 };
 
 void leaf_edits_free(struct leaf_edits *edits);
-/* These add extents to their chunks' usage: the map's unmerged ones, or those of a leaf. */
+/* These count extents as used bytes of their chunks: those in map->top, or in a leaf's `rows`. */
 void leaf_edits_count_top(struct leaf_edits *edits);
 void leaf_edits_count(struct leaf_edits *edits, struct slice rows);
 struct tree_edits leaf_edits_of_extents(struct leaf_edits *edits);
-/* Sorts the changes, and adds up those of each chunk, as leaf_edits_of_usage() requires. */
+/* Sorts the pending changes of chunk usage and sums them per chunk, for leaf_edits_of_usage(). */
 void leaf_edits_sort_changes(struct leaf_edits *edits);
 struct tree_edits leaf_edits_of_usage(struct leaf_edits *edits);
 

@@ -27,7 +27,7 @@ struct map_merge_input {
 
 /* Returns true if the map's file record uses, or will use, page trees and not a flat page list. */
 bool map_is_indexed(const struct fs *fs, const struct extent_map *map);
-/* Returns true if the map cannot be stored before map_merge() applies its holes or counts usage. */
+/* Returns true if map_merge() must update the extent map's pages before the map can be stored. */
 bool map_needs_merge(const struct fs *fs, const struct extent_map *map);
 /* Merges the recent extents and holes of input->map into its pages. Only extents with inline data
  * stay in map->top, and no page overlaps them. Calls `done` when all new pages are stored, possibly

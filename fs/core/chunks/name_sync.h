@@ -29,7 +29,7 @@ void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, w
 void name_sync_batched(struct fs *fs, const struct file_name *name, waitq_fn *done, void *arg);
 /* Sends the SYNC for the names that name_sync_batched() has queued, without further delay. */
 void name_sync_flush(struct fs *fs);
-/* Returns true if names are queued for a SYNC. The file system must outlive its reply. */
+/* Returns true if name_sync_batched() has unsent names. `fs` must outlive their SYNC's reply. */
 bool name_sync_is_waiting(const struct fs *fs);
 
 #endif

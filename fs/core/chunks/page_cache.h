@@ -62,8 +62,8 @@ static inline bool page_hold_lacks(const struct page_hold *hold)
 {
     return hold->missing_count > 0;
 }
-/* Fetches the missing pages, of which there must be some, and calls `done` from the event loop.
- * Errors: -ESTALE if a page does not exist; -EIO if it is corrupt; those of the request. */
+/* Fetches the extent pages that lookups with `hold` missed (at least one). Calls `done` from the
+ * event loop. Errors: -ESTALE if a page is gone; -EIO if it is corrupt; those of the request. */
 void page_hold_fetch(struct page_hold *hold, waitq_fn *done, void *arg);
 /* Starts fetching the pages that `hold` lists as missing, without waiting, and frees `hold`. */
 void page_hold_prefetch(struct page_hold *hold);

@@ -42,10 +42,10 @@ struct page_writer {
 void page_edit_plan(const struct page_tree *tree, struct page_cache *cache,
                     const struct tree_edits *edits, struct key_range *range,
                     struct page_hold *hold);
-/* Applies the edits in a `range` from page_edit_plan() to the tree. Its pages must be in memory. */
+/* Applies the `edits` in a key range from page_edit_plan() to a B-tree whose pages are loaded. */
 void page_edit_apply(struct page_tree *tree, const struct page_writer *writer,
                      const struct tree_edits *edits, struct key_range range);
-/* Returns how many pages the root of an indexed tree may refer to. */
+/* Returns the maximum number of children of the root of a file's extent or chunk usage B-tree. */
 size_t page_edit_root_max(const struct fs *fs);
 
 #endif

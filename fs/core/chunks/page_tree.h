@@ -21,9 +21,9 @@ struct file_range {
 
 void page_tree_free(struct page_tree *tree);
 void page_tree_copy(struct page_tree *to, const struct page_tree *from); /* `to` is empty */
-/* Replaces the root by a copy of the valid `rows`. */
+/* Replaces the B-tree's root by a copy of `rows`, its encoded entries, which must be valid. */
 void page_tree_set(struct page_tree *tree, enum file_tree kind, unsigned height, struct slice rows);
-/* These give the pages that the root refers to. */
+/* These return the number of child pages of the B-tree's root, and the child at `index`. */
 size_t page_tree_page_count(const struct page_tree *tree);
 struct file_page page_tree_page(const struct page_tree *tree, size_t index);
 

@@ -95,7 +95,7 @@ void remains_note_garbage(const struct remains *remains);
 void remains_forget_garbage(struct remains *remains);
 /* Frees `remains`, and leaves its undeleted chunks and pages to requests/leftover_sweep.c. */
 void remains_free(struct remains *remains);
-/* Saves or restores pending garbage for a handover. It must have no request in flight. */
+/* Saves or restores a file's pending chunk deletions for a handover. None may be in flight. */
 void remains_state(struct state_io *io, struct remains *remains);
 
 /* ---- reclaim_requests.c: each starts one request, whose result calls reclaim_run() ---- */

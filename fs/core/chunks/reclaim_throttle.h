@@ -20,11 +20,11 @@ struct reclaim_throttle {
 void reclaim_throttle_init(struct reclaim_throttle *throttle, struct fs *fs);
 /* Delays a call that creates garbage, for up to 1 s. Calls `resume` once, from the event loop. */
 void reclaim_throttle_wait(struct reclaim_throttle *throttle, void (*resume)(void *arg), void *arg);
-/* Records that a call was not delayed, so that its garbage is not charged to the next one. */
+/* Records that a call freed chunks unthrottled, so that they do not lengthen the next delay. */
 void reclaim_throttle_pass(struct reclaim_throttle *throttle);
 /* Resumes the delayed calls for which enough garbage has been deleted, or all calls if `all`. */
 void reclaim_throttle_release(struct reclaim_throttle *throttle, bool all);
-/* Forgets the waiting calls without resuming them. */
+/* Drops the calls that reclaim_throttle_wait() has delayed, without running their callbacks. */
 void reclaim_throttle_discard(struct reclaim_throttle *throttle);
 
 #endif

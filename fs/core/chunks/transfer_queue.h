@@ -65,7 +65,7 @@ bool transfer_queue_has_room(const struct transfer_queue *queue);
 /* Queues a transfer, and calls its `start` exactly once, perhaps before returning. Its file system
  * is not idle until then. */
 void chunk_transfer_begin(struct transfer_queue *queue, struct chunk_transfer *transfer);
-/* Ends a transfer that was started, and starts the next ones, also of other file systems. */
+/* Reports that a started chunk transfer has ended, and starts queued ones of any file system. */
 void chunk_transfer_end(struct chunk_transfer *transfer, enum transfer_outcome outcome);
 
 #endif

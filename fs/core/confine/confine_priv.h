@@ -19,17 +19,18 @@ struct confinement {
 
 /* ---- confine/ascent.c ---- */
 
-/* Keeps the inode of a directory that the kernel may not know, for later walks and for quotas. */
+/* Pins a directory's inode in memory for export and quota checks, evicting the oldest if full. */
 void confine_keep(struct confinement *confinement, struct inode *directory);
 
 /* Reads the entry at `key` with a strict quorum, for confine_match_entry(). */
 void confine_read_entry(struct fs *fs, struct slice key, toystore_done_fn *done, void *arg);
-/* Returns 0 if the entry is a name of `inode`, -ENOENT if it is not or is being renamed, or -EIO.
- */
+/* Checks the directory entry that confine_read_entry() has read. Returns 0 if it refers to `inode`,
+ * -ENOENT if it does not or is being renamed, or -EIO if the read has failed. */
 int confine_match_entry(const struct toystore_result *result, const struct inode *inode);
 
-/* Walks up from the directory whose entries have `prefix`. `done`, which may run before this
- * returns, gets a result of confine_check(), or -ENOENT if a directory's name is unknown. */
+/* Checks that the directory with key prefix `prefix` is inside the export, by visiting its
+ * ancestors. `done`, which may run before this returns, gets a result of confine_check(), or
+ * -ENOENT if a directory's name is unknown. */
 void confine_ascend(struct confinement *confinement, struct slice prefix, confine_done_fn *done,
                     void *arg);
 

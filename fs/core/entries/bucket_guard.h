@@ -6,8 +6,8 @@
 
 #include "fs/core/store/fs_priv.h"
 
-/* Calls `done` with 0 if the entry `seen` at `key` has no versions, with -ENOTEMPTY if it has, and
- * with another error if no quorum can tell. */
+/* Checks that the directory `seen` at `key` is not an S3 bucket with object versions. Calls `done`
+ * with 0, with -ENOTEMPTY if it has versions, or with another error without a quorum. */
 void bucket_guard_check(struct fs *fs, struct slice key, const struct seen *seen,
                         void (*done)(void *arg, int error), void *arg);
 

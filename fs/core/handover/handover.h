@@ -54,7 +54,7 @@ void fs_handover_release_leftovers(struct fs *fs);
  * snapshots have taken their inodes again. */
 void fs_handover_release_unused(struct fs *fs);
 
-/* Restarts the background work, and starts moving the parked locks to this process's session. */
+/* Resumes chunk deletion after a mount's handover, and starts taking over the mount's locks. */
 void fs_handover_resume(struct fs *fs);
 bool fs_handover_is_adopting_locks(const struct fs *fs); /* a lock record is being updated */
 

@@ -35,11 +35,12 @@ enum sweep_progress {
     SWEEP_WORKS,
     SWEEP_WAITS_IN_VAIN /* no majority is there, or the store has stopped answering */
 };
-/* Returns the progress of the background work in all file systems but a mount's own. */
+/* During shutdown, returns whether background deletions are running, finished, or stalled on an
+ * unreachable cluster. Ignores a mount's own file system. */
 enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep);
 
-/* Returns true if the process has not finished some cleanup. Those that a handover passes on are
- * the next worker's. */
+/* Returns true if this process has yet to delete some unused file record or chunk. Deletions that a
+ * mount's handover passes to the next process do not count. */
 bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep);
 
 /* Records a pending cleanup for each chunk that still waits for its deletion in any file system. */

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Returns true for a top-level key in UTF-8 that does not start with ".", except lost+found. */
+/* Returns true if `key` can name an S3 bucket: UTF-8, no "/" or leading ".", not lost+found. */
 static inline bool bucket_key_is_served(struct slice key)
 {
     return key.size > 0 && key.data[0] != '.' && memchr(key.data, '/', key.size) == NULL &&

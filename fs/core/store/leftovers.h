@@ -72,8 +72,8 @@ void leftovers_destroy(struct leftovers *leftovers);
 
 /* ---- for the file layer ---- */
 
-/* Adds `fs` to the process's list of file systems, once. Its first request does this, because
- * fs_new() may run on another thread. */
+/* Registers `fs`, once, so that the process tracks its unfinished deletions. Its first request does
+ * this, because fs_new() may run on another thread. */
 static inline void leftovers_join(struct fs *fs)
 {
     if (fs->face.leftovers && !list_linked(&fs->sibling))
@@ -86,14 +86,15 @@ void leftovers_note_name(struct fs *fs, const struct toystore_op *file, struct s
  * version `over`. NULL clears that, after the put was refused. */
 void leftovers_note_put(struct fs *fs, const struct toystore_op *file, struct slice key,
                         const struct toystore_op *over);
-/* Removes the pending cleanup of the name `key` if it has succeeded, or else schedules a retry. */
+/* Ends the cleanup that follows unlinking `key` from `file`; after a failure, schedules a retry. */
 void leftovers_end_name(struct fs *fs, const struct toystore_op *file, struct slice key,
                         bool has_succeeded);
 /* Records a pending cleanup for a chunk or page whose deletion was given up. */
 void leftovers_note_piece(struct fs *fs, const struct toystore_op *file,
                           struct leftover_piece piece);
 void leftovers_note_session(struct fs *fs);
-/* Returns true if the process is about to end. A mount's own file system has fs_drain() instead. */
+/* Returns true if the process is exiting, so that unused chunks are deleted without a grace period.
+ * Always false for a mount's own file system, which uses fs_drain(). */
 bool leftovers_are_hurried(const struct fs *fs);
 
 /* ---- for the sweep ---- */

@@ -33,7 +33,8 @@ struct state_group {
 struct state_group state_begin(struct state_io *io);
 void state_end(struct state_io *io, struct state_group group);
 
-/* These write their argument and return it, or ignore it and return the value that they read. */
+/* These serialize a value of a mount's handover state. When saving, they write their argument and
+ * return it; when restoring, they ignore it and return the value read. */
 uint64_t state_number(struct state_io *io, uint64_t value);
 size_t state_count(struct state_io *io, size_t count);             /* of the items that follow */
 struct slice state_bytes(struct state_io *io, struct slice bytes); /* borrowed from the input */
@@ -45,7 +46,7 @@ struct slice state_bytes(struct state_io *io, struct slice bytes); /* borrowed f
         (field) = (__typeof__(field))state_value;                                                  \
     } while (0)
 
-/* These save or restore a value, which may be NULL. A restore does not free the old value. */
+/* These save or restore a handover field, which may hold NULL. The old value is not freed. */
 void state_blob(struct state_io *io, struct blob **blob);
 void state_text(struct state_io *io, char **text);
 void state_op(struct state_io *io, struct toystore_op *op);

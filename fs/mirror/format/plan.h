@@ -58,7 +58,7 @@ void plan_items_set_xattrs(struct plan_items *items, uint32_t entry, const struc
 /* Reads the range `text` of items->texts into the buffer `room`, and returns it. A NUL follows. */
 struct slice plan_items_text(const struct plan_items *items, struct plan_text text,
                              struct buf *room);
-/* Appends the encoding of extended attributes, which are sorted by name. */
+/* Appends each name and value to `out` with wire_put_BYTES(). `xattrs` must be sorted by name. */
 void plan_xattrs_encode(const struct vfs_xattr *xattrs, size_t count, struct buf *out);
 
 /* The tree that a mirror's receiver is to have, and how to build it. A zeroed plan can be freed. */
@@ -68,13 +68,14 @@ struct plan {
     struct entry_map successors; /* for each primary of the base: its primary in `tree` */
 };
 
-/* Encodes the changes from `base` to `tree`. No two items may reuse the same entry of `base`. */
+/* Appends to `out` a mirror plan: the delta that turns `base` into `tree`. items[i] says how to
+ * obtain entry i of `tree`; no two items may have the same `origin` in `base`. */
 void plan_encode(const struct tree *base, const struct tree *tree, const struct plan_items *items,
                  struct scratch_buf *out);
-/* Appends the plan that leaves `base` as it is. */
+/* Appends to `out` an empty delta against `base`, in the format of plan_encode(). */
 void plan_encode_unchanged(const struct tree *base, struct scratch_buf *out);
-/* Decodes the changes to `base`, and takes ownership of `bytes`. Returns false if they are
- * malformed or are for another base. The caller frees *ret whatever the result. */
+/* Decodes plan_encode()'s delta against `base`, and takes ownership of `bytes`. Returns false if it
+ * is malformed or for another base. The caller frees *ret whatever the result. */
 bool plan_decode(const struct tree *base, struct scratch_buf bytes, struct plan *ret);
 void plan_free(struct plan *plan);
 

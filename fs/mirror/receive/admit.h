@@ -5,9 +5,9 @@
 #include "mirror/format/stream.h"
 #include "mirror/receive/receiver.h"
 
-/* Sets the receiver's mirror and last confirmed snapshot. Stops the run unless the directory is
- * empty, is this sender's mirror, or is its former source and --demote was given; overwrite.h says
- * when a sender may replace the files of a mirror that it does not continue. */
+/* Accepts a mirror's sender, and loads the mirror's id and last confirmed snapshot into `receiver`.
+ * Exits unless the target directory is empty, is this sender's mirror, or is its former source and
+ * --demote was given. For overwriting another mirror, see overwrite.h. */
 void admit_sender(struct receiver *receiver, const struct hello *hello);
 
 #endif

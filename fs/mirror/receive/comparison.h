@@ -53,10 +53,11 @@ struct comparison {
     char *changes[COMPARISON_NAMED_MAX]; /* messages */
 };
 
-/* Compares the scanned tree `found` with the plan to find local changes. The caller frees *ret. */
+/* Matches a mirror's target directory, scanned as `found`, with the desired tree in `goal`, and
+ * finds the changes that were made on the receiver's side. The caller frees *ret. */
 void comparison_run(const struct goal *goal, struct scanned_tree *found, enum comparison_mode mode,
                     struct comparison *ret);
-/* Prints the local changes. */
+/* Prints the changes made to a mirror on the receiver's side, up to COMPARISON_NAMED_MAX. */
 void comparison_print(const struct comparison *comparison);
 void comparison_free(struct comparison *comparison);
 
@@ -65,21 +66,21 @@ struct comparison_of_found comparison_of_found(const struct comparison *comparis
 struct comparison_of_plan comparison_of_plan(const struct comparison *comparison,
                                              struct plan_id entry);
 
-/* Returns the planned file or directory whose contents the scanned `entry` has, or plan_none(). */
+/* Maps the receiver's `entry` to the desired tree's entry with its contents, or to plan_none(). */
 static inline struct plan_id comparison_object(const struct comparison *comparison,
                                                struct found_id entry)
 {
     return comparison_of_found(comparison, entry).object;
 }
 
-/* Returns true if an entry of the directory is a bucket that stays, although the plan lacks it. */
+/* Returns true if `entry` is an S3 bucket that the source deleted but object locks keep here. */
 static inline bool comparison_keeps(const struct comparison *comparison, struct found_id entry)
 {
     return !plan_exists(comparison_object(comparison, entry)) &&
            kept_buckets_have(comparison->goal->kept, &comparison->found->tree, entry.at);
 }
 
-/* Returns an entry of the directory with the contents of the plan's `entry`, or found_none(). */
+/* Returns a file on the receiver that has the contents planned for `entry`, or found_none(). */
 static inline struct found_id comparison_instance(const struct comparison *comparison,
                                                   struct plan_id entry)
 {

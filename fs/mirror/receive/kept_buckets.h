@@ -25,8 +25,8 @@ struct kept_buckets {
  * receiver's lock. */
 void kept_buckets_load(struct kept_buckets *kept, const struct run *run);
 bool kept_buckets_have(const struct kept_buckets *kept, const struct tree *tree, uint32_t entry);
-/* Deletes the unlocked versions of the buckets that the compared plan removes, and keeps those
- * buckets that still have versions. Prints and logs each one that was not kept before. */
+/* Deletes the unlocked versions of the S3 buckets that a mirror's source has removed. Records in
+ * `kept` the buckets that still have versions, and prints and logs each new one. */
 void kept_buckets_update(struct kept_buckets *kept, const struct comparison *comparison);
 
 #endif

@@ -8,7 +8,7 @@
 #include "mirror/run.h"
 #include "tree/scratch_buf.h"
 
-/* Returns the contents of the receiver's state file `kind`, or NULL if it does not exist. */
+/* Returns the contents of the mirror receiver's state file `kind`, or NULL if it is missing. */
 struct blob *note_read(const struct run *run, const char *kind);
 /* Replaces the receiver's state file `kind`. Atomic and durable, as is note_remove(). */
 void note_write(const struct run *run, const char *kind, struct slice bytes);
@@ -16,7 +16,7 @@ void note_remove(const struct run *run, const char *kind);
 
 /* Reads a large state file into *ret, which the caller frees. Returns false if it is missing. */
 bool note_read_long(const struct run *run, const char *kind, struct scratch_buf *ret);
-/* Like note_write(), for a state file that grows with the tree. Frees `bytes`. */
+/* Like note_write(), but streams a large state file from `bytes`, and frees that buffer. */
 void note_write_long(const struct run *run, const char *kind, struct scratch_buf *bytes);
 
 #endif

@@ -4,8 +4,8 @@
 
 #include "mirror/receive/comparison.h"
 
-/* Prints the S3 buckets that the plan makes public. Call it before applying the plan, in case the
- * run is killed. */
+/* Prints the S3 buckets that a mirror update will make publicly readable. Call it before applying
+ * goal->plan, so that the warning appears even if the process is killed. */
 void public_buckets_announce(const struct goal *goal);
 
 #endif

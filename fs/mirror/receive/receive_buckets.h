@@ -29,12 +29,13 @@ enum bucket_progress receive_buckets_progress(const struct run *run, uint32_t cu
 
 /* Receives the sender's list of buckets (BUCKETS and PATHS). The caller frees buckets->list. */
 void receive_buckets_list(struct cut_buckets *buckets);
-/* Checks the list of buckets against the plan, and records durably that their import is pending.
- * Call it before the journal is written. */
+/* Checks the sender's S3 buckets against the tree in goal->plan, and records durably that their
+ * import is pending. Call it before receiver_advance() writes the recovery journal. */
 void receive_buckets_expect(const struct cut_buckets *buckets, const struct goal *goal);
-/* Makes later bucket imports read the data of all versions, until an import finds no loss. */
+/* Makes a mirror's receiver verify all S3 versions' data in each run, until one finds no loss. */
 void receive_buckets_suspect_loss(const struct cut_buckets *buckets, const struct run *run);
-/* Imports the listed buckets' settings and versions, unless `goal` is for another snapshot. */
+/* Fetches from a mirror's sender, and imports, the settings and object versions of each S3 bucket
+ * in buckets->list. Does nothing unless `goal` is for the snapshot buckets->cut. */
 void receive_buckets(struct cut_buckets *buckets, const struct goal *goal);
 
 /* ---- bucket_upkeep.c ---- */

@@ -28,22 +28,25 @@ struct receiver {
 struct scanned_tree *receiver_base(struct receiver *receiver);
 void goal_free(struct goal *goal);
 
-/* Applies a fully staged plan, and confirms the result as the snapshot goal->journal.cut. */
+/* Applies goal->plan, whose new files must all be staged, to a mirror's target directory, and
+ * confirms the result as snapshot goal->journal.cut. Exits if the target was changed locally. */
 void receiver_advance(struct receiver *receiver, struct goal *goal);
-/* Confirms a new snapshot `id` of the directory if it equals the last confirmed one. Costs one
- * scan. Returns false if the directory has changed, or if that is unknown. */
+/* Takes snapshot `id` of a mirror's target, and marks it fully received if one scan shows that it
+ * equals the previous one. Returns false if the target has changed, or if that is unknown. */
 bool receiver_confirm_unchanged(struct receiver *receiver, uint32_t id);
 
-/* Returns the id of the snapshot that an interrupted run was applying, and its mirror; or 0. */
+/* Returns the id of the snapshot that an interrupted `toystore receive` was applying, and sets
+ * *ret_mirror to the mirror's id. Both are 0 if there is no valid recovery journal. */
 uint32_t receiver_interrupted_cut(const struct receiver *receiver, uint32_t *ret_mirror);
 
 /* The next two functions exit at local changes, unless --discard-changes was given. */
 
-/* Finishes an interrupted update of the directory if `wanted` and there are no local changes.
- * Otherwise rolls back to the last confirmed snapshot. */
+/* Finishes an interrupted update of a mirror's target directory if `wanted`, and otherwise rolls it
+ * back. If the target was changed locally, exits, or with --discard-changes rolls back. */
 void receiver_recover(struct receiver *receiver, bool wanted);
-/* Makes sure that the directory equals the last confirmed snapshot, apart from staged objects and
- * the times of directories. With `exactly`, these are removed and corrected too. */
+/* Checks that a mirror's target directory equals the last fully received snapshot. If not, exits,
+ * or with --discard-changes rolls it back. Staged files and directory times do not count as
+ * changes; `exactly` rolls those back too. */
 void receiver_require_cut(struct receiver *receiver, bool exactly);
 
 #endif

@@ -14,9 +14,9 @@ struct diff {
     struct entry_map bases;  /* an entry of the new tree -> its basis in the old tree */
 };
 
-/* Compares `new` with `old`. `theirs` is the receiver's copy of old->tree, to which the items
- * refer. Where that copy differs, files are sent whole. `kept` is from send_kept_apply(). The
- * caller frees *ret. */
+/* Computes the changes that a mirror must send to turn snapshot `old` into `new`. ret->items refer
+ * to `theirs`, the receiver's copy of old->tree; where that copy differs, files are sent whole.
+ * `kept` has the lost files from send_kept_apply(). The caller frees *ret. */
 void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
                   const struct entry_map *kept, struct diff *ret);
 void diff_free(struct diff *diff);

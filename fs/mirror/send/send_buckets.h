@@ -21,8 +21,8 @@ struct sent_buckets {
 void sent_buckets_list(struct sent_buckets *buckets);
 /* Sends the list of buckets (BUCKETS), and their paths (PATHS) if the receiver supports that. */
 void sent_buckets_announce(const struct sent_buckets *buckets);
-/* Exits if keeping lost files has changed a bucket's entry number, and the receiver is too old to
- * find buckets by path. */
+/* Exits if send_kept_apply() has changed an S3 bucket's position in the tree being sent, and the
+ * mirror's receiver is an old release that finds buckets only by position. */
 void sent_buckets_require_numbers(const struct sent_buckets *buckets);
 /* Sends the versions in which a bucket differs from the receiver's digests in `holdings`. Returns
  * the first message not about that bucket. `base` is the last common snapshot, or NULL. */

@@ -15,18 +15,18 @@ struct surplus_judge {
     bool may_be_lost;
 };
 
-/* Prepares to distinguish deleted versions from lost ones in the bucket `now` of the snapshot
- * `cut`. `base` is the last snapshot in common with the receiver, or NULL. */
+/* Initializes *ret to decide whether S3 versions missing from bucket `now` of snapshot `cut` were
+ * deleted or lost. `base` is the last snapshot shared with the mirror's receiver, or NULL. */
 void surplus_judge_open(struct surplus_judge *ret, struct bucket *now, struct scanned_tree *cut,
                         struct scanned_tree *base);
 void surplus_judge_close(struct surplus_judge *judge);
 /* Answers a SURPLUS message, which lists versions that only the receiver has, with the ones to
  * delete. Prints the others, which the source has lost. */
 void surplus_answer(struct surplus_judge *judge, struct link *link, struct slice bytes);
-/* Adds to `digests` the bucket's readable keys in the last snapshot in common with the receiver. */
+/* Adds to `digests` the readable S3 keys of judge->base, the bucket as it was last mirrored. */
 void surplus_survey_base(struct surplus_judge *judge, struct key_digests *digests);
 
-/* Returns true if the cluster has a loss of current files, whether or not it is acknowledged. */
+/* Returns true if a mirror's source cluster has recorded data loss, acknowledged or not. */
 bool source_has_loss(const struct run *run);
 
 #endif

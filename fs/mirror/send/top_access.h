@@ -11,7 +11,8 @@ struct top_access {
     struct buf xattrs; /* then those of the top, as in a plan. The caller frees them */
 };
 
-/* Restricts the permissions of the scanned tree's root to the users whom its parents let in. */
+/* Restricts the root's permissions in cut->tree to the users who may traverse its parent
+ * directories, so that a mirror grants no extra access. *ret gets the restricted ACL, if any. */
 void top_access_narrow(struct scanned_tree *cut, struct top_access *ret);
 /* Returns tree_version_digest(), combined with the root's restricted permissions, which can change
  * while its version does not. */

@@ -22,11 +22,12 @@ struct boundary *boundary_new(struct ops *ops, uint64_t top, boundary_verdict_fn
                               void *arg);
 void boundary_free(struct boundary *boundary); /* before the file systems */
 
-/* Checks that the request's nodes are inside the export. Passes the request, or a copy of it, to
- * `verdict` exactly once, possibly before returning. */
+/* Checks that a FUSE request's inodes are inside the exported directory. Passes the request, or a
+ * copy, to the boundary's `verdict` callback exactly once, possibly before returning. */
 void boundary_check(struct boundary *boundary, void *request, size_t size);
 bool boundary_is_idle(const struct boundary *boundary); /* no check is in progress */
-/* Fails the waiting requests that are overdue or whose caller is being killed. */
+/* Fails the FUSE requests that wait in boundary_check(): with -EIO if they have timed out, and with
+ * -EINTR if the calling thread is being killed. */
 void boundary_sweep(struct boundary *boundary);
 void boundary_refuse_all(struct boundary *boundary); /* fails them all with EIO */
 

@@ -16,7 +16,8 @@ enum drain_result {
     DRAIN_FAILS /* for the reason in `ret_text` */
 };
 
-/* Begins or advances the drain; call it about once a millisecond. The text is borrowed. */
+/* Advances the drain of FUSE requests before a handover; call it about once a millisecond. On
+ * DRAIN_WAITS or DRAIN_FAILS, *ret_text is the reason, which is borrowed. */
 enum drain_result session_drain_step(struct session *session, const char **ret_text);
 /* Starts moving the held locks to the session `placeholder`, under which they outlive this process.
  * Call it right after DRAIN_WANTS_PARK. Returns false if no lock is held. */
@@ -30,15 +31,15 @@ void session_refuse_handover(struct session *session, const char *reason);
 
 /* ---- the new worker, whose session_config.resumed is set ---- */
 
-/* Restores the state, without any effect on the kernel or the store. Returns false if the state is
- * malformed; the process must then exit without freeing the session. */
+/* Loads the FUSE session that the mount's old process saved, without affecting the kernel or the
+ * store. Returns false if it is malformed; then exit without freeing the session. */
 bool session_read_state(struct session *session);
 /* Takes ownership of the FUSE descriptor `device`, and starts moving the old worker's locks to this
  * process's session. `namespace` is the mount namespace of the mount point. */
 void session_take_device(struct session *session, int device, int namespace);
 bool session_is_adopting_locks(const struct session *session);
-/* Call this after session_serve(). Starts the parked requests, and answers the request for the
- * handover. The state is not used afterwards. */
+/* Dispatches the lock requests that the mount's old process set aside, and answers the handover
+ * ioctl. Call it after session_serve(). The saved state is not used afterwards. */
 void session_finish_handover(struct session *session, bool has_failed, const char *message);
 
 #endif

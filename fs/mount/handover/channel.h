@@ -32,7 +32,8 @@ enum handover_role {
     ROLE_FALLBACK /* the old executable, after the new one has failed */
 };
 
-/* Returns this process's role and its descriptors, and removes them from the environment. */
+/* Returns this process's role in a mount handover, and the descriptors of its control socket and
+ * state file (or -1). Reads them from HANDOVER_VARIABLE, which it then unsets. */
 enum handover_role channel_take_role(int *ret_channel, int *ret_state);
 
 enum { CHANNEL_FDS_MAX = 16 };

@@ -58,8 +58,8 @@ struct handover_parts {
 
 /* ---- take_over.c ---- */
 
-/* Finds this process's role. Call it before the arguments are parsed. In a process that a handover
- * has started, it also loads the state, and fails with a message in `error` if it cannot. */
+/* Finds this process's role in a mount handover; call it before parsing arguments. If a handover
+ * started the process, loads the mount's state, or fails with a message in `error`. */
 int handover_init(struct handover *handover, int *argc, char **argv, char *error,
                   size_t error_size);
 void handover_free(struct handover *handover);
@@ -68,8 +68,8 @@ static inline bool handover_is_pending(const struct handover *handover)
 {
     return handover->mapped.size > 0;
 }
-/* In the first process: records the executable's path, the directories and the text of --config for
- * later workers. Sets `obstacle` if the mount can never hand over. */
+/* Records a new mount's executable, directories and --config text, for the processes that later
+ * take the mount over. Sets handover->obstacle to the reason if none ever can. */
 void handover_note_launch(struct handover *handover, const struct mount_options *options,
                           const char *mountpoint);
 /* Reports the failure to the process that has started this one, and exits without any cleanup. */
@@ -86,19 +86,19 @@ void handover_adopt_oom_score(const struct handover *handover);
 /* Call it before the node starts. Gives a client the old worker's member id. Until the worker
  * serves, the node offers only the old protocol version, and reports every file as open. */
 void handover_prepare_node(const struct handover *handover, struct toystore *node);
-/* Restores the state, waits for the supervisor's permission, and serves. Sets parts->marker and
- * parts->namespace. Returns only if this process has become the worker. */
+/* Takes over a mount: restores its saved state, gets the FUSE device from the supervisor, and
+ * starts serving. Sets parts->marker and parts->namespace. Exits on failure. */
 void handover_take_over(struct handover *handover, struct handover_parts *parts);
 
 /* ---- leave.c ---- */
 
-/* Checks the new and the running executable, drains the HTTP and S3 servers and the mount, and
- * passes the state to the supervisor. Any of `signals` cancels that. Returns false if this process
- * goes on serving. Otherwise the caller stops a storage node, and calls handover_exit(). */
+/* Hands the mount over: checks both executables, drains HTTP, S3 and FUSE requests, and sends the
+ * mount's state to the supervisor. Any of `signals` cancels. Returns false if this process keeps
+ * serving; otherwise stop its storage node, if any, and call handover_exit(). */
 bool handover_leave(struct handover *handover, const struct handover_parts *parts,
                     const sigset_t *signals);
-/* Ends the worker: a client vanishes without leaving the cluster, so that its member keeps blocking
- * the sweep and newer protocol versions. The first process becomes the supervisor. */
+/* Exits after a handover; the mount's first process execs the supervisor instead. A client stays a
+ * cluster member, so it still blocks garbage collection and protocol upgrades. */
 _Noreturn void handover_exit(const struct handover *handover);
 
 #endif

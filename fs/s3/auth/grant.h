@@ -35,10 +35,10 @@ struct s3_grant {
 /* Appends a path that is not empty. Returns false if the list is full. */
 bool s3_directories_add(struct s3_directories *directories, struct slice path);
 
-/* Encodes a grant as the two fields of a key's record: appends the directory to `out`, and sets the
- * read-only flag. Returns NULL, or an error message if the grant is invalid. */
+/* Encodes an S3 access key's permissions as its two stored fields: appends the directory to `out`,
+ * and sets the read-only flag. Returns NULL, or an error message if they are invalid. */
 const char *s3_grant_encode(const struct s3_grant *grant, struct buf *out, bool *ret_read_only);
-/* Returns true if `below`, the directory of a key's record, is an encoded grant and not a path. */
+/* Returns true if an S3 access key's directory field holds encoded permissions and not a path. */
 bool s3_grant_is_extended(const char *below);
 /* The inverse of s3_grant_encode(). `below` is that of a record that passes s3_access_key_check().
  */

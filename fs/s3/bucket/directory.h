@@ -42,8 +42,8 @@ struct s3_directory {
     bool is_large;
 };
 
-/* Like s3_sorted_next(). `after` must not decrease from call to call. After S3_SORTED_UNKNOWN, call
- * s3_directory_load(), and then this function again; it may ask for several loads. */
+/* Finds the directory's first name greater than `after`, which must not decrease between calls.
+ * While the result is S3_SORTED_UNKNOWN, call s3_directory_load() and try again. */
 enum s3_sorted_next s3_directory_next(struct s3_directory *directory, const char *after,
                                       const char **ret_name);
 /* Loads names that are greater than `after`, of which the caller expects to use at most `wanted`. A
@@ -51,10 +51,10 @@ enum s3_sorted_next s3_directory_next(struct s3_directory *directory, const char
  * result's `error` and `why` are set. */
 void s3_directory_load(struct s3_directory *directory, const char *after, size_t wanted,
                        vfs_done_fn *done, void *arg);
-/* Releases the names. After a scan of a large directory, those greater than `after` stay cached. */
+/* Ends an S3 listing's read of a directory. A large scan's names beyond `after` stay cached. */
 void s3_directory_close(struct s3_directory *directory, const char *after);
 
-/* Returns how many entries all loads of this process have listed. */
+/* Returns how many directory entries this process has read for S3 listings. */
 uint64_t s3_directory_scanned_entries(void);
 
 #endif

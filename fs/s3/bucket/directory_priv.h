@@ -7,7 +7,7 @@
 
 /* ---- directory.c ---- */
 
-/* Returns the sort key of an entry, in `arena`, or NULL if the listing leaves the entry out. */
+/* Returns a directory entry's sort key for an S3 listing, in `arena`, or NULL if it is omitted. */
 const char *s3_directory_text(const struct s3_directory *directory, struct arena *arena,
                               const char *name, mode_t mode);
 void s3_directory_count_scanned(size_t entries);
@@ -16,7 +16,8 @@ void s3_directory_count_scanned(size_t entries);
 
 enum s3_sorted_next s3_directory_index_next(struct s3_directory *directory, const char *after,
                                             const char **ret_name);
-/* If the index cannot answer, sets `index.is_unavailable` and succeeds without names. */
+/* Like s3_directory_load(), from the storage nodes' sorted name index. If that cannot answer, sets
+ * directory->index.is_unavailable and succeeds without names. */
 void s3_directory_index_load(struct s3_directory *directory, const char *after, size_t wanted,
                              vfs_done_fn *done, void *arg);
 void s3_directory_index_close(struct s3_directory *directory);

@@ -35,7 +35,7 @@ struct daily_record {
     uint64_t totals[TOTAL_COUNT];
 };
 
-/* A value that is empty or malformed gives a record of day 0. */
+/* Decodes the state of the daily S3 lifecycle run. An empty or malformed value gives zeroes. */
 void daily_record_decode(struct slice value, struct daily_record *ret);
 void daily_record_encode(const struct daily_record *record, struct buf *out);
 
@@ -44,9 +44,9 @@ struct daily_time {
     uint64_t most_s; /* the upper bound; a record from beyond it was made with a wrong clock */
     uint64_t day_s;
 };
-/* If a run is due, records that the server `owner` begins an attempt, and returns true. */
+/* Claims the daily run of S3 lifecycle rules for the server `owner`. False if no run is due. */
 bool daily_record_claim(struct daily_record *record, uint64_t owner, struct daily_time time);
-/* Sets the state, and with it the time of the next attempt. */
+/* Sets the state of the daily S3 lifecycle run, and the time from which it can be claimed again. */
 void daily_record_set(struct daily_record *record, enum daily_state state, struct daily_time time);
 /* Formats the run's summary for the administrative log. `failure` describes its first failure. */
 void daily_record_describe(const struct daily_record *record, const char *failure, char *ret,

@@ -4,7 +4,7 @@
 
 #include "s3/object/object.h"
 
-/* The length of a day for the deletions. Tests link their own definition (day.c). */
+/* Returns the seconds in a day for S3 lifecycle expiry. Tests link their own definition. */
 int64_t s3_lifecycle_day_s(void);
 
 /* Adds the header x-amz-expiration if a rule will delete the request's object, which has these

@@ -113,7 +113,7 @@ void reaper_set_key(struct reaper *reaper, const char *directory, struct slice n
 /* Returns true if the rules expire this object, version or upload by the trusted time. Its
  * `since_s` may come from any machine's clock. */
 bool reaper_is_due(const struct reaper *reaper, struct lifecycle_subject subject);
-/* Returns the stored tags in a result of vfs_inspect(); never NULL. */
+/* Returns the S3 object's encoded tags from a result of vfs_inspect(); empty, not NULL, if none. */
 const struct slice *reaper_tags_of(const struct vfs_result *found);
 void reaper_batch_free(struct reaper_batch *batch);
 

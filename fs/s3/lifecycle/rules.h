@@ -42,8 +42,8 @@ struct lifecycle {
  * in *ret_why that lasts as long as *ret. The caller frees *ret whatever the result. */
 enum s3_error lifecycle_parse(struct slice text, struct lifecycle *ret, const char **ret_why);
 void lifecycle_free(struct lifecycle *lifecycle);
-/* Begins `xml` with the document as it was given. A rule without an ID gets one. With `paused`,
- * every rule is shown as disabled. */
+/* Starts `xml` as a LifecycleConfiguration with the rules as the client sent them. A rule without
+ * an ID gets one. With `paused`, every rule is shown as disabled. */
 void lifecycle_write(const struct lifecycle *lifecycle, bool paused, struct s3_xml *xml);
 
 enum lifecycle_kind {

@@ -105,8 +105,8 @@ bool s3_has_stand_in(const struct s3_request *request, const char *key);
 /* Returns true if the request's directory object can be locked: no member is too old, and the key
  * is short enough to append the name of its stand-in, the hidden version that holds the lock. */
 bool s3_directory_is_lockable(struct s3_request *request);
-/* These are like versions_open() of the request's key, and like versions_read(). The history is
- * empty unless the directory has had a lock. */
+/* These are versions_open() of the request's key and versions_read(), for an S3 directory object (a
+ * key that ends with "/"). Its history is empty unless it has had an object lock. */
 void s3_directory_open(struct s3_request *request, const struct version_id *id,
                        struct object_version *ret, vfs_done_fn *done, void *arg);
 void s3_directory_history(struct s3_request *request, const char *key, struct version_history *ret,

@@ -98,10 +98,10 @@ static inline struct versioning *versioning_of(struct key_state *key)
 
 /* ---- change.c ---- */
 void versioning_enter(struct versioning *op, unsigned state);
-/* Ends the change with 0 or a negative errno, or after VFS_AGAIN reads the key again. */
+/* Ends a versions_change() with `outcome`, 0 or a negative errno; VFS_AGAIN retries it instead. */
 void versioning_end_try(struct versioning *op, int outcome);
-/* Reads the key again to learn the outcome of a write that has failed with `error`. The second such
- * failure ends the change. */
+/* Rereads the S3 object's version list and file, to learn whether a write that failed with `error`
+ * took effect. A second such failure ends the versions_change(). */
 void versioning_doubt(struct versioning *op, int error);
 
 /* ---- change_files.c ---- */
@@ -119,10 +119,10 @@ void versioning_label(struct versioning *op);
 void versioning_unlabel(struct versioning *op);
 
 /* ---- change_list.c ---- */
-/* Stores key.list by compare-and-swap. Reports VFS_AGAIN if the list changed after it was read. */
+/* Stores the S3 object's version list by compare-and-swap. `done` gets VFS_AGAIN on a conflict. */
 void versioning_write_list(struct versioning *op, key_step_fn *done);
 void versioning_sweep(struct versioning *op);
-/* Returns `attributes` plus the stamp and the label (list.h) of `version`, in the call's arena. */
+/* Returns `attributes` plus the xattrs with the ID, order and lock of `version`, owned by `op`. */
 struct vfs_attributes versioning_stamp(struct versioning *op, struct vfs_attributes attributes,
                                        const struct object_version *version);
 

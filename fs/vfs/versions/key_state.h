@@ -37,36 +37,37 @@ struct key_state {
 void key_state_init(struct key_state *state, const struct vfs_call_kind *kind,
                     struct vfs_node *bucket, const char *key, vfs_done_fn *done, void *arg);
 void key_state_release(struct vfs_call *call);
-/* Reads a consistent pair of the version list and the visible file into `state`. */
+/* Reads an S3 object's version list and the file at its path into `state`, as a consistent pair. */
 void key_state_read(struct key_state *state, key_step_fn *done);
 void key_state_read_list(struct key_state *state, key_step_fn *done);
 /* Looks up state->data, the bucket's hidden directory of data files. -EIO if it is missing. */
 void key_state_find_data(struct key_state *state, key_step_fn *done);
 struct vfs_path key_state_data_path(struct key_state *state, const struct list_entry *entry);
-/* Copies the `status` and `why` of a failed `result` to this call's result. Returns its error. */
+/* Returns result->error. After a failure, copies `status` and `why` to state->call.result. */
 int key_state_note(struct key_state *state, const struct vfs_result *result);
-/* Like key_state_note(), but turns -ENOENT into -EIO: a data file that the list names is lost. */
+/* Like key_state_note(), for a call on an S3 version's data file: -ENOENT becomes -EIO (lost). */
 int key_state_note_data(struct key_state *state, const struct vfs_result *result);
 
 /* ---- times.c ---- */
 
-/* Sets the times in state->file, if the history needs them. May call `done` before returning. */
+/* Estimates when the file at an S3 object's path was written or removed, into state->file, if its
+ * version list does not record that. May call `done` before returning. */
 void key_state_estimate_times(struct key_state *state, key_step_fn *done);
 
 /* ---- stamps.c ---- */
 
-/* Returns the stamp among `xattrs` that is for this key, or else one that is all zeroes. */
+/* Decodes from a file's `xattrs` which version of the S3 object `key` it holds; zeroes if none. */
 struct version_stamp version_stamp_find(const struct vfs_node *bucket, const char *key,
                                         struct slice xattrs);
-/* Sets the stamp (list.h) that identifies the visible file as the copy of `version`. Succeeds
- * without a change if the file was written since it was read. -ECANCELED: the file was removed. */
+/* Marks the file at an S3 object's path as a copy of `version`, in an extended attribute. Succeeds
+ * without a change if it was written since it was read. -ECANCELED: it was removed. */
 void key_state_stamp(struct key_state *state, const struct object_version *version,
                      key_step_fn *done);
-/* Makes quotas count the visible file and the version `identity` only once, by giving the file's
- * entry that version's twin number (rules/annex.h). -EALREADY: the entry has that number.
+/* Makes quotas count an S3 object's current file and its stored version `identity` only once, by
+ * tagging the file's directory entry with version_twin(). -EALREADY: the entry has that tag.
  * -ECANCELED: the entry has changed. */
 void key_state_twin(struct key_state *state, const struct toystore_op *identity, key_step_fn *done);
-/* Returns the identity in the stamp among `xattrs` if the stamp is for this key, or else none. */
+/* Returns which version of this S3 object a file holds, by its `xattrs`; zeroes if none. */
 struct toystore_op key_state_stamped(const struct key_state *state, struct slice xattrs);
 
 #endif

@@ -78,15 +78,15 @@ struct visible_file {
 
 /* ---- list_format.c ---- */
 
-/* An empty value gives an empty list. Returns false, and an empty list, if it is malformed. */
+/* Decodes an S3 object's version list, possibly empty. If malformed: false, and an empty list. */
 bool version_list_decode(struct slice value, struct version_list *ret);
 void version_list_encode(const struct version_list *list, struct buf *out);
 void version_list_free(struct version_list *list);
 bool version_stamp_decode(struct slice value, struct version_stamp *ret); /* borrows the key */
 void version_stamp_encode(const struct version_stamp *stamp, struct buf *out);
 void version_label_encode(const struct object_version *version, struct buf *out);
-/* Sets the order, time and lock of `*version` from the labels among `xattrs`. The lock is at least
- * as strong as each of them, and has a legal hold if there is none or one is malformed. */
+/* Recovers an S3 version's order, time and object lock from their copies in its data file's
+ * `xattrs`. Takes the strongest lock; adds a legal hold if no copy exists or one is malformed. */
 void version_labels_apply(struct slice xattrs, struct object_version *version);
 struct version_id version_id_of_op(const struct toystore_op *op);
 
@@ -95,15 +95,16 @@ struct version_id version_id_of_op(const struct toystore_op *op);
 /* Returns `time_ns`, raised if necessary to follow the previous version, `below`. */
 int64_t version_time_after(const struct object_version *below, int64_t time_ns);
 bool intent_has_happened(const struct intent *intent, const struct visible_file *file);
-/* Commits the list's intent if it `has_happened`, and otherwise rolls it back. */
+/* Commits the pending change of an S3 object's version list if `has_happened`, or rolls it back. */
 void version_list_resolve(struct version_list *list, bool has_happened);
-/* Returns the entry with this identity, in any state, or NULL. */
+/* Finds `identity` in an S3 object's version list, even if pending or deleted; NULL if absent. */
 struct list_entry *version_list_find(const struct version_list *list,
                                      const struct toystore_op *identity);
-/* Returns the newest ENTRY_STORED, or the one with `id` if that is not NULL; or else NULL. */
+/* Returns the S3 object's committed version with `id`, or its newest if `id` is NULL; or NULL. */
 struct list_entry *version_list_stored(const struct version_list *list,
                                        const struct version_id *id);
-/* Computes a key's history from its list and its visible file. The caller frees `*ret`. */
+/* Computes an S3 object's versions, the newest first, from its stored version list and the file at
+ * its path, which a mount may have changed or removed. The caller frees `*ret`. */
 void version_history_derive(const struct version_list *list, const struct visible_file *file,
                             struct version_history *ret);
 /* Like version_history_derive(), but gives only the stored versions, the newest first. */
@@ -145,9 +146,9 @@ struct plan {
     struct object_version subject; /* the version that versions_change() returns */
 };
 
-/* Decides the next step of a change, and applies it to `list`, which has no intent. Unless the work
- * is WORK_LIST or WORK_LOCK, entries are left ENTRY_ADDED or ENTRY_REMOVED for an intent. Returns 0
- * or an error of versions_change(). */
+/* Plans the next step of a versions_change(), and applies it to the S3 object's version list, which
+ * must have no pending change. Unless ret->work is WORK_LIST or WORK_LOCK, the edits stay pending
+ * until version_list_resolve(). Returns 0 or an error of versions_change(). */
 int version_plan_make(struct version_list *list, const struct visible_file *file,
                       const struct plan_input *input, struct plan *ret);
 

@@ -115,7 +115,7 @@ void versions_open_stored(struct vfs_node *bucket, const char *key,
                           const struct object_version *version, enum versions_access access,
                           vfs_done_fn *done, void *arg);
 
-/* Returns the version ID of `file`, the visible file of `key` as it was last read. No request. */
+/* Returns the S3 version ID of `file`, the file at `key`, from its cached extended attributes. */
 struct version_id versions_id_of_file(const struct vfs_node *bucket, const char *key,
                                       const struct vfs_node *file);
 
@@ -124,14 +124,14 @@ struct version_id versions_id_of_file(const struct vfs_node *bucket, const char 
 struct versions_cursor;
 /* Creates an iterator over the keys below `directory` ("" or "a/b"), in no particular order. */
 struct versions_cursor *versions_cursor_new(struct vfs_node *bucket, const char *directory);
-/* Gives the next key in the result's `bytes`, which is empty at the end. One call at a time, and
- * none after an error. */
+/* Passes the bucket's next versioned object key to `done`, in the result's `bytes`, which is empty
+ * at the end. One call at a time, and none after an error. */
 void versions_cursor_next(struct versions_cursor *cursor, vfs_done_fn *done, void *arg);
 void versions_cursor_free(struct versions_cursor *cursor);
 
-/* Finds the tree of the bucket's lists, for a sorted walk. Its directories have the names of the
- * keys' directories; annex_list_name_decode() turns the name of a regular file into the last
- * component of its key. -ENOENT: the bucket has never had a version. */
+/* Looks up the hidden directory tree with the version list of each object of `bucket`. Its
+ * subdirectories match those of the keys; annex_list_name_decode() turns a file's name into the
+ * last component of its key. -ENOENT: the bucket has never had a version. */
 void versions_tree(struct vfs_node *bucket, vfs_done_fn *done, void *arg);
 
 /* ---- changing ---- */
@@ -231,9 +231,9 @@ struct versions_change {
 void versions_change(struct vfs_node *bucket, const char *key, const struct versions_change *change,
                      struct object_version *ret, vfs_done_fn *done, void *arg);
 
-/* Lets the visible file count as the copy of the newest stored version, `id`, and keeps its FILEID
- * and mtime. The caller guarantees that the contents are equal while the file has `if_version`.
- * -ECANCELED: the file has another version, or `id` is not the newest. */
+/* Marks the file at `key` as a copy of the S3 object's newest stored version, `id`, and keeps its
+ * FILEID and mtime. The caller guarantees that the contents are equal while the file has
+ * `if_version`. -ECANCELED: the file has another version, or `id` is not the newest. */
 void versions_tie(struct vfs_node *bucket, const char *key, const struct version_id *id,
                   struct toystore_op if_version, vfs_done_fn *done, void *arg);
 

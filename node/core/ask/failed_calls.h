@@ -11,9 +11,10 @@
  * Returns a handle for failed_calls_end(). At most CALLS_MAX calls may be open. */
 uint64_t failed_calls_begin(struct core *core, const struct toystore_request *request,
                             uint64_t call);
-/* Logs the call if it has failed, and returns its number. */
+/* Ends the tracking of an API call, and logs it if it waited for other members and then failed.
+ * Returns the number `call` that was given to failed_calls_begin(). */
 uint64_t failed_calls_end(struct core *core, uint64_t handle, const struct toystore_result *result);
-/* Logs how many lines were suppressed, without waiting for the end of their period. */
+/* Logs now how many messages about failed API calls the rate limit has suppressed. */
 void failed_calls_flush(struct core *core);
 
 #endif

@@ -81,8 +81,8 @@ void directory_fact_name(struct sorter *facts, struct slice prefix, struct slice
 void directory_fact_location(struct sorter *facts, struct slice prefix,
                              struct directory_location location);
 
-/* Replaces the table with one made of `facts`, and clears those. A pass can miss a directory that
- * is being renamed, so a directory keeps its live names unless the facts give it another. */
+/* Rebuilds the directory graph from `facts` (directory_fact_*()), and clears them. A directory
+ * keeps its live names unless `facts` has another: a scan can miss it during a rename. */
 void directory_table_build(struct directory_table *table, struct sorter *facts);
 /* Frees the table's rows without blocking. The table can be built again. */
 void directory_table_free(struct directory_table *table);
@@ -97,7 +97,7 @@ struct slice directory_prefix(struct directory_table *table, const struct direct
                               struct buf *out);
 bool directory_name_at(struct directory_table *table, const struct directory_node *node, uint64_t i,
                        struct edge *ret);
-/* Returns the index of the edge to the i-th subdirectory. */
+/* Sets *ret_edge to the table index of the i-th subdirectory's entry. Returns false if none. */
 bool directory_child_at(struct directory_table *table, const struct directory_node *node,
                         uint64_t i, uint64_t *ret_edge);
 bool directory_version_entry_at(struct directory_table *table, const struct directory_node *node,

@@ -9,10 +9,10 @@
 #include "core/ask/ask.h"
 #include "rules/reported_ids.h"
 
-/* Read and write the cluster's list of reported files. Each calls `done` once, after it returns. */
+/* Get and put the cluster's list of files reported lost. Each calls `done` once, later. */
 void reported_files_get(struct core *core, ask_done_fn *done);
 void reported_files_put(struct core *core, struct slice list, ask_done_fn *done);
-/* Returns the list in the result of a get, which is empty if the get has failed. */
+/* Returns the ids of lost files in a reported_files_get() result; empty if the get failed. */
 struct slice reported_files_of(const struct toystore_result *result);
 
 #endif

@@ -38,10 +38,10 @@ void causes_free(struct causes *causes);
 
 void causes_on_request(const struct core *core, struct causes *causes, node_id member,
                        enum wire_method method);
-/* Notes the status that the member has replied with. */
+/* Records a member's error reply for error messages. TOYSTORE_OK clears its entry for `method`. */
 void causes_on_status(struct causes *causes, node_id member, enum wire_method method,
                       enum toystore_status status);
-/* Notes the end of an RPC. `status` is the one inside the reply, if the RPC has succeeded. */
+/* Records an RPC's outcome for error messages. `status` is from the reply, if the RPC succeeded. */
 void causes_on_answer(struct causes *causes, enum wire_method method,
                       const struct rpc_answer *answer, enum toystore_status status);
 /* Keeps the causes that a coordinator has sent with its failure, unless those of a longer attempt
@@ -49,15 +49,15 @@ void causes_on_answer(struct causes *causes, enum wire_method method,
  * causes_on_answer(). `text` is untrusted. */
 void causes_on_report(const struct core *core, struct causes *causes, node_id member,
                       enum wire_method method, struct slice text);
-/* Keeps the causes of a nested operation. Call this in the callback that reports its failure. */
+/* Copies the reason why a nested operation failed into `causes`. Call it in its callback. */
 void causes_inherit(const struct core *core, struct causes *causes);
 
 /* Writes the causes as text, which is empty if there are none. Adds the replicas of `key` that were
  * not asked because they are unreachable. `key` may be NULL. */
 void causes_describe(const struct core *core, const struct causes *causes, const struct slice *key,
                      char ret[CAUSES_TEXT_SIZE]);
-/* For a request that has no causes of its own: describes the storage nodes that do not answer this
- * node now, and the last failure if it came after `since_us`. The text is never empty. */
+/* Writes text for an error message: the storage nodes that do not answer this node now, and why its
+ * last failed request failed, if that was after `since_us`. The text is never empty. */
 void causes_describe_node(const struct core *core, uint64_t since_us, char ret[CAUSES_TEXT_SIZE]);
 
 /* Returns true if `status` is a failure that members cause: they are down, slow, busy or full. */

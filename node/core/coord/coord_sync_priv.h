@@ -58,7 +58,7 @@ static inline struct coord_sync *sync_find(struct core *core, uint64_t handle)
     return pool_get(&core->coord->syncs, handle);
 }
 
-/* coord_sync.c. Returns a Sync in state NEW, or NULL if there are too many. */
+/* Creates a Sync, the operation that makes keys durable. Returns NULL if there are too many. */
 struct coord_sync *coord_sync_new(struct core *core, const struct toystore_request *request);
 void coord_sync_set_durable(struct coord_sync *sync, struct sync_key *key);
 /* Answers the caller, and frees the Sync. */

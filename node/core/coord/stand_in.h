@@ -20,7 +20,7 @@ uint32_t stand_in_witnesses(const struct electorate *electorate, struct slice ke
  * or half of its time if that is less. */
 uint64_t stand_in_due_us(uint64_t begun_us, uint64_t deadline_us);
 
-/* Returns the data replicas that are known to be down before they are asked. */
+/* Returns a mask of the non-witness replicas that are dead, removed, recovering or stalled. */
 uint32_t stand_in_down(const struct core *core, uint32_t partition,
                        const struct electorate *electorate);
 

@@ -46,7 +46,7 @@ struct verify_page {
     uint64_t deadline_us;
 };
 
-/* Returns true if the copy counts towards the key's quorum. */
+/* Returns true if a node's reply proves that it stores `key` durably, and so counts to a quorum. */
 bool verify_copy_counts(const struct page_key *key, const struct copy *copy);
 /* Returns the number of nodes that have the key's data, and not only its metadata. */
 unsigned verify_count_sources(const struct verify_page *page, const struct page_key *key);

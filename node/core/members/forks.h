@@ -20,7 +20,8 @@
 
 struct forks *forks_new(void);
 void forks_free(struct forks *forks);
-/* Restores META_ANCESTRIES or META_WRITTEN. What cannot be decoded is left out. */
+/* Loads the stored lists of process starts that reveal diverged histories: other nodes'
+ * (META_ANCESTRIES), or this node's that wrote data (META_WRITTEN). Skips malformed data. */
 void forks_restore(struct core *core, struct slice key, struct slice value);
 
 /* Adds the other nodes' lists of process starts (META_ANCESTRIES) to `batch`, if they have changed.
@@ -45,8 +46,8 @@ struct fork_greeting {
     struct wire_list ancestries;
 };
 
-/* Runs the hook `forked` for each node that, according to this Hello, has served from a rolled-back
- * data directory. Call it before the Hello updates any progress counters. */
+/* Calls core->hooks->forked for each node that, by this Hello handshake, has served from a
+ * rolled-back data directory. Call it before the Hello updates any progress counters. */
 void forks_hear(struct core *core, const struct fork_greeting *greeting);
 /* Saves the list of the sender's process starts from its Hello. Call it after progress_hear(). */
 void forks_remember(struct core *core, const struct fork_greeting *greeting);

@@ -43,7 +43,7 @@ static inline bool partition_set_decode(struct slice bytes, struct partition_set
 /* initial_copy.c: the receiver */
 struct initial_copy *initial_copy_new(void);
 void initial_copy_free(struct initial_copy *copy);
-/* Restores the position of an interrupted copy from the value of META_INITIAL_COPY. */
+/* Loads the position (META_INITIAL_COPY) of an interrupted bulk copy of new partitions. */
 void initial_copy_restore(struct core *core, struct slice value);
 /* Starts or resumes the bulk copy of the partitions that are new to this node, if one is due. */
 void initial_copy_step(struct core *core);

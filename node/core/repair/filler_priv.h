@@ -58,7 +58,7 @@ void fill_fetch(struct core *core, struct fill *fill);
 /* Both end the fetch of a missing chunk and free `fill`; fill_fail() if no node supplied it. */
 void fill_end(struct core *core, struct fill *fill);
 void fill_fail(struct core *core, struct fill *fill);
-/* These record a missing chunk, for filler_unreadable_key() and filler_waiting_key() to report. */
+/* These record a chunk that repair could not fetch, as unreadable or as waiting, for reports. */
 void filler_note_unreadable(struct filler *filler, const struct fill *fill);
 void filler_note_waiting(struct filler *filler, struct blob *key);
 /* Returns true, and counts the chunk, if an administrator has acknowledged its loss. Every node was

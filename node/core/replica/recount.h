@@ -38,9 +38,9 @@ struct recount *recount_of(const struct core *core, enum recount_id id);
  * progress are not tracked, so they must end before the first recount_read(). */
 void recount_begin(struct core *core, const struct recount_index *index,
                    recount_done_fn *on_first_page);
-/* Sets the rows to read, between two pages. An empty `end` is the end of the space. */
+/* Sets an index scan's key range; call it between two reads. An empty `end` means no bound. */
 void recount_seek(struct recount *recount, struct slice from, struct slice end);
-/* Reads and counts the next page of index rows. A read error stops the node. */
+/* Schedules the next batch of rows of a background index scan. A read error stops the node. */
 void recount_read(struct core *core, struct recount *recount, enum pace_priority priority);
 /* Begins a recount of all rows whose names start with `prefix`, and reads its first page. */
 void recount_prefix(struct core *core, const struct recount_index *index, const char *prefix,

@@ -43,8 +43,8 @@ struct range_stack {
 };
 
 void range_push(struct range_stack *stack, struct token_range range);
-/* Pushes the parts of `range` that may differ, the lowest last. `theirs` has the digests of the
- * other replica's first parts. */
+/* Compares two replicas' Merkle digests for the subranges of `range`, and pushes those that may
+ * differ, the lowest last. `theirs` may cover only the first subranges. */
 void range_push_differences(struct range_stack *stack, const struct token_range *range,
                             const struct range_digests *ours, struct slice theirs);
 

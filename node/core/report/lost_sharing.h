@@ -16,12 +16,12 @@ struct lost_sharing {
 };
 
 void lost_sharing_clear(struct lost_sharing *sharing);
-/* Restores the waiting ids from the value of META_LOST_UNSHARED. */
+/* Loads the ids of lost files (META_LOST_UNSHARED) that are yet to be published to the cluster. */
 void lost_sharing_restore(struct core *core, struct slice value);
 /* Queues the ids of lost files for the cluster's list of reported files. Call it after
  * losses_save(), so that a crash cannot keep the ids without the loss report. */
 void lost_sharing_add(struct core *core, const struct reported_id *ids, size_t count);
-/* Starts to add the queued ids to the cluster's list of reported files, if no loss is pending. */
+/* Starts to publish the queued ids of files reported lost, unless a loss report is pending. */
 void lost_sharing_update(struct core *core);
 bool lost_sharing_is_waiting(const struct core *core);
 

@@ -26,7 +26,7 @@ void lost_upkeep_clear(struct lost_upkeep *upkeep);
 void lost_upkeep_update(struct core *core, struct lost_upkeep *upkeep,
                         const struct lost_findings *findings,
                         void (*done)(struct core *core, bool has_changed));
-/* Returns true if an acknowledgement would still change what this node counts as lost. */
+/* Returns true if reported data losses await acknowledgement, and the cluster can record more. */
 bool lost_upkeep_is_waiting(const struct core *core, const struct lost_upkeep *upkeep);
 
 #endif

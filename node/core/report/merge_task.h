@@ -49,11 +49,12 @@ void merge_task_note_progress(struct core *core);
 /* Calls merge_task_retry() and returns true, unless the status is OK, NOT_FOUND or CONFLICT. */
 bool merge_task_has_failed(struct core *core, const struct toystore_result *result);
 
-/* A strict get, and a durable put over the version `over`, or over nothing if that is zero. */
+/* These read `key` from a strict quorum, and write it durably if its current version is `over`
+ * (zero: if it has none), for the running merge task. */
 void merge_task_get(struct core *core, struct slice key, ask_done_fn *done);
 void merge_task_put(struct core *core, struct slice key, const struct version *version,
                     struct toystore_op over, ask_done_fn *done);
-/* The callback of a task's last put. Repeats the task after a conflict. */
+/* Put callback that ends the running merge task, or repeats it after a conflict or failure. */
 void merge_task_on_last_put(struct core *core, uint64_t handle,
                             const struct toystore_result *result);
 

@@ -11,7 +11,7 @@
 
 struct merge_tasks *merge_tasks_new(void);
 void merge_tasks_free(struct merge_tasks *tasks);
-/* Resumes the tasks of an earlier process. */
+/* Resumes the stored tasks that finish a merge of diverged replicas, after a restart. */
 void merge_tasks_start(struct core *core);
 bool merge_tasks_are_pending(const struct core *core);
 

@@ -44,7 +44,7 @@ struct transfer {
 void transfer_observe(struct core *core, struct transfer *transfer, bool is_running,
                       struct transfer_backlog backlog);
 struct transfer_info;
-/* Adds the field "transfer" to a storage node's status. */
+/* Fills *ret with how much this node has copied in a rebalance or recovery, and how fast. */
 void transfer_report(struct core *core, const struct transfer *transfer, struct arena *arena,
                      struct transfer_info *ret);
 

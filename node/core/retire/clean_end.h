@@ -22,9 +22,9 @@ void clean_end_on_put(struct core *core, const struct toystore_request *put,
 /* Records that this session may leave orphaned chunks, so that its retirement needs a sweep. */
 void clean_end_doubt(struct core *core);
 
-/* Sets the function that says whether the file layer still owes the store a cleanup. It runs inside
- * core_step(), and must not call into the node. Without one, any put of a file record counts as an
- * unfinished cleanup. */
+/* Sets the callback that returns true while the file layer has chunks left to free. It runs inside
+ * core_step(), and must not call into the node. Without one, any put of a file record is assumed to
+ * leave orphaned chunks. */
 void clean_end_set_cleanups(struct core *core, bool (*has_cleanups)(void *arg), void *arg);
 
 /* Returns true if this session would leave no orphaned chunk or page if it ended now. */

@@ -14,8 +14,8 @@ struct scratch_job {
     void (*run)(struct scratch_job *job, struct scratch_file *file);
 };
 
-/* Starts a job, which is borrowed. A file has one job at a time. `resume` gets EVENT_SCRATCH when
- * the job has ended, and may get some with `more` before, each of which shows progress. */
+/* Runs `job` (borrowed) on a thread, with the temporary file `file`: one job per file at a time.
+ * `resume` gets EVENT_SCRATCH at the end, and may get some with `more` on progress. */
 static inline void scratch_job_start(struct core *core, uint64_t file, struct scratch_job *job,
                                      struct resume resume)
 {

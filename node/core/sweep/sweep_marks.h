@@ -12,7 +12,8 @@
 bool sweep_is_resumable(const struct core *core);
 /* Sets the sweep state of the retired session with this index, and adds the change to `batch`. */
 void sweep_mark(struct core *core, struct batch *batch, size_t index, enum retire_mark mark);
-/* Returns the index of the first retired session that is due and in state `mark`, or SIZE_MAX. */
+/* Returns the index in core->retire->marks of the first retired session in state `mark`, or
+ * SIZE_MAX. Searches only the sessions that garbage collection covers: those below sweep.upto. */
 size_t sweep_find_mark(const struct core *core, enum retire_mark mark);
 /* Commits `batch`. If `with_record`, first adds the sweep's position (META_SWEPT) to it. */
 void sweep_commit(struct core *core, struct batch *batch, bool with_record);

@@ -16,9 +16,11 @@
 
 struct lineage *lineage_new(void);
 void lineage_free(struct lineage *lineage);
-/* Loads the stored value of META_RESUMED at startup. Ignores a malformed value. */
+/* Loads META_RESUMED at startup: this node's sync counter when it last found the cluster running
+ * with the same history as its own. Ignores a malformed value. */
 void lineage_restore(struct core *core, struct slice value);
-/* Loads the stored value of META_UNMERGED at startup. Ignores a malformed value. */
+/* Loads META_UNMERGED at startup: the highest sync counter whose rollback this node has already
+ * recorded as a data loss. Ignores a malformed value. */
 void lineage_restore_unmerged(struct core *core, struct slice value);
 /* Starts the periodic comparison of cluster histories. Call it after the Hellos at startup. */
 void lineage_start(struct core *core);

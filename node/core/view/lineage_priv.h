@@ -47,19 +47,20 @@ static inline bool lineage_verdict_keeps_out(enum lineage_verdict verdict)
 
 /* ---- lineage.c ---- */
 
-/* Returns the LINEAGE_* flags for: this member rejects `receiver`; a peer disputes its history. */
+/* Returns the Hello flags for conflicting cluster histories: LINEAGE_KEEPS_OUT (and perhaps
+ * LINEAGE_ABANDONS) if we reject `receiver`; LINEAGE_DISPUTED if a peer takes ours as abandoned. */
 uint32_t lineage_rift_flags(const struct core *core, node_id receiver);
 
 /* ---- lineage_loss.c ---- */
 
-/* Records a data loss if this node has lost the state `remembered`, which the peer `name` knows and
- * will never merge back. Does nothing if a recovery or an earlier loss report covers it. */
+/* Records a data loss if this node was rolled back to before the write counters `remembered` by the
+ * peer `name`, which will never merge back. Skips a loss already recovered or reported. */
 void lineage_record_unmerged(struct core *core, const char *name, struct node_progress remembered);
 
 /* ---- lineage_compare.c ---- */
 
-/* Returns the encoded lineage_item of a greeting. For a member of protocol version 7 or lower,
- * which sends none, it has what the other fields show. */
+/* Returns the sender's cluster history from a Hello, as a new encoded lineage_item. If it has no
+ * valid one, as up to protocol version 7, derives one from the Hello's other fields. */
 struct blob *lineage_item_of(const struct core *core, const struct rpc_greeting *greeting);
 enum lineage_relation lineage_compare(const struct core *core, const struct lineage_peer *peer);
 /* Returns true if this node has yet to recover from a rollback. */

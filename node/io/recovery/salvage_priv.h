@@ -83,7 +83,8 @@ void range_walk_end(struct range_walk *walk);
  * ranges of corrupt tables, and lists them in the plan. Returns -EUCLEAN if the corruption cannot
  * be confined to ranges. */
 int salvage_check(struct salvage *salvage);
-/* Copies the readable keys of the plan's ranges, and syncs `to`. Returns 0 or a negative errno. */
+/* Copies the readable keys in salvage->plan.ranges out of the corrupt database `from`, and syncs
+ * `to`. Returns 0 or a negative errno. */
 int salvage_copy(struct salvage *salvage, struct rocks *from, struct rocks *to);
 
 #endif

@@ -29,7 +29,7 @@ void cache_budget_describe(const struct cache_budget *budget, char *text, size_t
 /* Sets the cache budget of all databases that this process opens from now on; 0 restores the
  * default. Thread-safe. */
 void cache_budget_override(uint64_t given_bytes);
-/* Reads the process's limits, and derives the budget. */
+/* Returns the RocksDB cache budget, from this process's limits and cache_budget_override(). */
 struct cache_budget cache_budget_of_process(void);
 
 #endif

@@ -80,8 +80,8 @@ void rocksdb_fetch_begin(struct toystore_store *store, struct fetch_set *set);
 void rocksdb_fetch_end(struct toystore_store *store);
 /* Reads the fetch's row, range or value file from the disk. Blocks, and may run on any thread. */
 void rocksdb_fetch_run(struct fetch *fetch);
-/* Makes the result available, or discards the fetch if it has not run. Returns its set, or NULL if
- * that has been released. */
+/* Ends a worker thread's database read: makes its result available, or discards it unless
+ * `has_run`. Returns the fetch_set that owns it, or NULL if that has been released. */
 struct fetch_set *fetch_finish(struct fetch *fetch, bool has_run);
 /* Frees the set's rows. The set can be used again; its unfinished fetches no longer refer to it. */
 void fetch_set_release(struct fetch_set *set);
@@ -90,7 +90,7 @@ void fetch_set_release(struct fetch_set *set);
 
 enum { FAMILY_OF_VALUE_FILES = 0xff }; /* in the name of a FETCH_FILE */
 
-/* Returns a finished fetch of the row or file, from any set, or NULL. */
+/* Returns a worker thread's finished, still valid read of a RocksDB row or value file, or NULL. */
 const struct fetch *fetch_find(struct rocksdb_store *self, size_t family, struct slice key);
 /* Returns the current fetch_set's finished read of a range with the bounds of `page`, or NULL. */
 struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_page *page);

@@ -33,8 +33,8 @@ uint64_t markers_skipped_by_thread(void);
 /* Records that a scan from `first` to `last` has skipped so many deletion markers. Thread-safe. */
 void markers_note_scan(struct markers *markers, uint64_t skipped, struct slice first,
                        struct slice last);
-/* Returns true if a range is worth a compaction, and then forgets all scans. The caller releases
- * the blobs. */
+/* Returns true, and a key range to compact, if scans have skipped enough RocksDB deletion markers
+ * in it; then resets the count. The caller releases both blobs. */
 bool markers_take_range(struct markers *markers, uint64_t database_bytes, struct blob **ret_first,
                         struct blob **ret_last);
 

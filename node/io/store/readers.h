@@ -28,7 +28,8 @@ struct attempt {
     unsigned failures; /* in a row */
 };
 
-/* Creates the readers of `store`. Returns NULL, which attempts accept, unless it uses RocksDB. */
+/* Creates the thread pools that read `store` from disk for the event loop. Returns NULL, which
+ * attempt_begin() accepts, unless the store is RocksDB. */
 struct readers *readers_new(struct workers *workers, struct toystore_store *store);
 /* Waits for the threads that still use the store. Call it after workers_stop(). */
 void readers_free(struct readers *readers);
@@ -37,12 +38,12 @@ void readers_free(struct readers *readers);
  * the core nor a callback inside one. */
 void attempt_begin(struct attempt *attempt, struct readers *readers, enum job_priority priority,
                    void (*retry)(struct attempt *attempt));
-/* Returns true if every read was answered. Otherwise the results are void, and `retry` is called
- * from the loop once the rows are in memory, or the workers have stopped. */
+/* Returns true if no store read since attempt_begin() needed the disk. Otherwise discard the
+ * results: the loop calls `retry` once the rows are in memory, or the workers have stopped. */
 bool attempt_end(struct attempt *attempt);
 /* Frees the fetched rows, and cancels the call of `retry`. The attempt can be used again. */
 void attempt_release(struct attempt *attempt);
-/* Moves an attempt, with its rows and its call of `retry`, to an unused one. */
+/* Moves pending non-blocking reads, with their rows and retry callback, to the unused `to`. */
 void attempt_move(struct attempt *to, struct attempt *from);
 
 static inline bool attempt_waits(const struct attempt *attempt)

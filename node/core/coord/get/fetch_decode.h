@@ -10,8 +10,8 @@
 typedef void fetch_decoded_fn(struct core *core, uint64_t handle, uint64_t index,
                               const struct rpc_answer *answer, const struct blob *contents);
 
-/* Returns true if a reply to a Get, with the earlier `shards`, gives a large chunk that needs
- * decoding. `decoded` then gets the reply in a later step. */
+/* If a Get reply, with the earlier `shards`, completes a large coded or compressed chunk, decodes
+ * it on a worker thread and returns true. `decoded` then gets the reply later. */
 bool fetch_decode(struct core *core, const struct shard_set *shards,
                   const struct rpc_answer *answer, fetch_decoded_fn *decoded, uint64_t handle,
                   uint64_t index);

@@ -18,8 +18,8 @@ typedef void store_encoded_fn(struct core *core, const struct toystore_request *
                               struct op_id op, const struct encoded_value *value, ask_done_fn *done,
                               uint64_t handle);
 
-/* Encodes the request's value, and passes it to `encoded` with the other arguments: at once if it
- * is small or there is none, and otherwise in a later step. */
+/* Compresses, checksums and erasure-codes an immutable key's value, as needed. Calls `encoded` with
+ * it and the other arguments: at once for a small or empty value, otherwise later. */
 void store_encode(struct core *core, const struct toystore_request *request, struct op_id op,
                   store_encoded_fn *encoded, ask_done_fn *done, uint64_t handle);
 

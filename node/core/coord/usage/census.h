@@ -99,16 +99,16 @@ struct census {
 
 /* ---- census.c ---- */
 
-/* Begins the count of the directory with this prefix. The census must not be moved. */
+/* Begins to count the usage below the directory `prefix`. *census must keep its address. */
 void census_init(struct census *census, struct slice prefix, size_t lines_wanted,
                  size_t buffer_size);
 void census_free(struct census *census);
-/* Counts the replies, frees the finished tasks, and adds new ones. Without scratch.file, the
- * sorters grow in memory. After scratch.error, the census can only be freed. */
+/* Advances a directory usage count: adds up and frees the answered tasks, and queues new ones.
+ * Without scratch.file, it sorts in memory. After scratch.error, it can only be freed. */
 void census_advance(struct census *census);
 size_t census_buffered_bytes(const struct census *census);
 
-/* Appends a task, which takes over both references. `text` may be NULL. */
+/* Queues a request of a usage count, which takes over both blob references. `text` may be NULL. */
 struct sum_task *census_add_task(struct census *census, enum sum_task_kind kind, struct blob *items,
                                  struct blob *text);
 void sum_task_free(struct sum_task *task);
@@ -133,7 +133,7 @@ bool census_next_directories(struct census *census);
 bool census_take_directories(struct census *census, struct sum_task *task);
 bool census_next_entry(struct census *census);
 void census_take_entry(struct census *census, struct sum_task *task);
-/* Begins the next level of the tree. After the last, adds up the directories and returns false. */
+/* Moves a usage count one directory level down. After the last, sums up and returns false. */
 bool census_descend(struct census *census);
 
 /* ---- census_files.c ---- */
@@ -145,7 +145,7 @@ void census_count_twins(struct census *census);
 
 /* ---- census_lines.c ---- */
 
-/* Adds a result line for the subdirectory `name`. Returns its number, or 0 if none are wanted. */
+/* Adds a subdirectory to a usage report. Returns its line number, or 0 if lines_wanted is 0. */
 uint32_t census_new_line(struct census *census, struct slice name);
 void census_count(struct census *census, uint32_t line, struct sum_amount amount);
 void census_encode_result(struct census *census);

@@ -16,7 +16,7 @@ void coord_sum_cancel(struct core *core, uint64_t count);
 
 /* Returns the first reachable replica of the key, or 0 if there is none. */
 node_id coord_first_replica(struct core *core, struct slice key);
-/* Like coord_use(), for the quota in `item`. Fills in the request's fields that name the quota. */
+/* Reports to the counter of the quota `item` through coord_use(), filling in the quota's fields. */
 void coord_use_of(struct core *core, const struct quota_item *item, struct use_aged_request request,
                   ask_done_fn *done, uint64_t handle);
 
