@@ -112,7 +112,8 @@ def test_a_refused_upload_changes_nothing(bucket):
     toystore("quota", bucket.name, "2M")
     with appending(bucket.path + "/k") as append:
         append(data(2 * MIB - 4096))
-        wait_for(lambda: report("du", bucket.name)["bytes"] > MIB)
+        wait_for(lambda: any(each["path"] == bucket.name and (each["bytes_used"] or 0) > MIB
+                             for each in report("quota")))
         bucket.put("k", data(100000)).expect(403, "QuotaExceeded")
         bucket.put("k", b"x", {"if-match": '"other"'}).expect(412)
     os.unlink(bucket.path + "/k")
