@@ -7,6 +7,7 @@ old=$("$(dirname "$0")/build_release.sh" "$BUILD" 3) || exit
 export TOYSTORED=$old/toystored
 member_is() { ts 1 members | grep -qE "^$1 .* $2 "; }
 
+skip_final_check "this release has no check of the store"
 start_cluster 3 --partitions 16
 ts 3 leave </dev/null >/dev/null || die "leave"
 script -qec "toystore --node $(host 1) members" /dev/null >"$work/members"
