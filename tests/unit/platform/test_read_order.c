@@ -81,26 +81,31 @@ static void start_reads_and_commits(void *arg)
 
 /* ---- equal scans ---- */
 
+static bool has_row_d = true;
+
+/* `resume` has the scan's limit, and the number of its rows without d. */
 static void on_listed(struct core *core, const struct core_event *event, struct resume resume)
 {
     (void)core;
-    assert_int_equal(event->pair_count, resume.index);
+    assert_int_equal(event->pair_count, min_u64(resume.handle, resume.index + has_row_d));
     count_answer(event);
 }
 
-/* Returns the number of reads that the scan adds to those that wait for a thread. */
+/* Returns 0 if the scan shares another one's read, and 1 if it has its own. That may be answered at
+ * once, from a block that a thread holds in the cache for an earlier scan. */
 static size_t list_rows(const char *from, size_t limit, size_t expected_rows)
 {
     struct action action = {.space = TOYSTORE_LISTING,
                             .key = blob_copy(slice_str(from)),
                             .end = blob_copy(slice_str("e")),
                             .limit = limit,
-                            .resume = resume_to(on_listed, 0, expected_rows)};
+                            .resume = resume_to(on_listed, limit, expected_rows)};
     const struct list *last = driver->ledger.waiting_reads.prev;
+    unsigned answers_before = answers;
     ledger_scan_action(&driver->ledger, &action);
     blob_unref(&action.key);
     blob_unref(&action.end);
-    return driver->ledger.waiting_reads.prev != last;
+    return driver->ledger.waiting_reads.prev != last || answers != answers_before;
 }
 
 static void start_equal_scans(void *arg)
@@ -113,6 +118,7 @@ static void start_equal_scans(void *arg)
     assert_int_equal(list_rows("b", 1, 1), 1);
     assert_int_equal(list_rows("a", 10, 3), 1);
     assert_int_equal(store->ops->write(store, &removal, 1), 0);
+    has_row_d = false;
     assert_int_equal(list_rows("b", 10, 2), 0);
 }
 
