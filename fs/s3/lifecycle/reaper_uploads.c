@@ -1,5 +1,5 @@
 /* The step of the reaper that aborts unfinished multipart uploads; see reaper.h. The scan removes
- * an upload only in the version that was judged, so one that is being completed stays. */
+ * an upload only in the version that was judged. */
 #include "s3/lifecycle/reaper.h"
 
 #include "s3/object/upload.h"
@@ -10,8 +10,8 @@
 static enum s3_scan_action upload_judge(void *arg, const char *id, const struct vfs_result *upload)
 {
     struct reaper *reaper = arg;
-    const struct slice *key = vfs_xattr_find(upload, S3_XATTR_KEY);
-    if (key == NULL) /* it has been completed */
+    const struct slice *key = s3_upload_key_of(upload);
+    if (key == NULL)
         return S3_SCAN_KEEP;
     reaper_set_key(reaper, "", *key);
     struct lifecycle_subject subject = {

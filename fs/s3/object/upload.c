@@ -80,6 +80,12 @@ struct s3_upload_checksum s3_upload_checksum_of(const struct vfs_result *upload)
     return checksum;
 }
 
+const struct slice *s3_upload_key_of(const struct vfs_result *upload)
+{
+    const struct slice *key = vfs_xattr_find(upload, S3_XATTR_KEY);
+    return key ? key : vfs_xattr_find(upload, S3_XATTR_GATHERED_KEY);
+}
+
 /* ---- the handle ---- */
 
 static void upload_on_request_freed(void *arg)

@@ -8,7 +8,8 @@
  *
  * Completion moves through these states, and then removes the ID. Each step is one durable put, so
  * a repeated request continues where a crash has left off. Parts are published only over an open
- * upload. */
+ * upload. In the later states, S3_XATTR_GATHERED_KEY has the key, so that an upload whose
+ * completion was interrupted is still listed. */
 #ifndef TOYSTORE_FS_S3_OBJECT_UPLOAD_H
 #define TOYSTORE_FS_S3_OBJECT_UPLOAD_H
 
@@ -18,6 +19,7 @@
 
 #define S3_UPLOADS_DIRECTORY "uploads"
 #define S3_XATTR_KEY         XATTR_UPLOAD_KEY
+#define S3_XATTR_GATHERED_KEY S3_XATTR_PREFIX "upload-key"
 #define S3_XATTR_ALGORITHM   S3_XATTR_PREFIX "checksum-algorithm"
 #define S3_XATTR_FULL_OBJECT S3_XATTR_PREFIX "checksum-full-object"
 
@@ -35,6 +37,8 @@ struct s3_upload_checksum {
     enum s3_checksum_type type;
 };
 struct s3_upload_checksum s3_upload_checksum_of(const struct vfs_result *upload);
+/* Returns the key of an upload in any state, or NULL if an earlier release has gathered it. */
+const struct slice *s3_upload_key_of(const struct vfs_result *upload);
 
 struct s3_upload {
     struct s3_request *request;

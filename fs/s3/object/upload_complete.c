@@ -149,6 +149,7 @@ static void completion_publish(struct completion *completion)
     memcpy(writer->etag, completion->etag, sizeof writer->etag);
     writer->checksum = completion->checksum;
     s3_metadata_set(writer->metadata, S3_XATTR_UPLOAD, slice_str(upload->id));
+    s3_metadata_set(writer->metadata, S3_XATTR_GATHERED_KEY, slice_str(completion->request->key));
     s3_writer_publish(writer, completion_on_published, completion);
 }
 

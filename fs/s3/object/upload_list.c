@@ -155,7 +155,7 @@ static enum s3_scan_action uploads_visit(void *arg, const char *id, const struct
 {
     struct upload_listing *listing = arg;
     const struct s3_request *request = listing->request;
-    const struct slice *key = vfs_xattr_find(upload, S3_XATTR_KEY);
+    const struct slice *key = s3_upload_key_of(upload);
     size_t prefix_size = strlen(listing->prefix);
     if (key == NULL || key->size < prefix_size || strlen(id) != S3_ID_SIZE ||
         memcmp(key->data, listing->prefix, prefix_size) != 0)

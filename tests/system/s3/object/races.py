@@ -124,7 +124,10 @@ def test_a_node_dies_during_a_completion(bucket):
         began = time.monotonic()
         attempt(lambda: upload.complete(via=turn))
         if old:
-            assert insist(lambda via: bucket.get("d/key", via=via), turn + 1).expect(200).body in (old, new)
+            uploads = insist(lambda via: bucket.request("GET", "", {"uploads": ""}, via=via), turn + 1).expect(200)
+            body = insist(lambda via: bucket.get("d/key", via=via), turn + 1).expect(200).body
+            assert body in (old, new)
+            assert body == new or upload.id in uploads.texts("UploadId"), "the upload is neither completed nor listed"
         else:
             took = time.monotonic() - began
         insist(lambda via, upload=upload: upload.complete(via=via), turn + 1).expect(200)

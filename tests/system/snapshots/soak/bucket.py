@@ -1,5 +1,4 @@
 """The soak test's tree as an S3 bucket. Every failure is an OSError, as it is in a mount."""
-import contextlib
 import errno
 import glob
 import http.client
@@ -12,7 +11,6 @@ from s3client import Client
 class Bucket:
     def __init__(self, work):
         self.work = work
-        self.interrupted = None  # the key and id of an upload whose completion has failed
 
     def request(self, method, key, query=None, body=b""):
         """Sends the request to a random node, which may be down."""
@@ -24,8 +22,7 @@ class Bucket:
         finally:
             client.close()
         if response.status >= 300 or response.code:
-            error = errno.ENOENT if response.code == "NoSuchUpload" else errno.EIO
-            raise OSError(error, f"{response.what}: {response.status} {response.body[:300]!r}")
+            raise OSError(errno.EIO, f"{response.what}: {response.status} {response.body[:300]!r}")
         return response
 
     def upload(self, key, parts):
@@ -38,16 +35,6 @@ class Bucket:
         parts = "".join(f"<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>"
                         for number, tag in enumerate(tags, 1))
         self.request("POST", key, {"uploadId": upload}, f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>")
-
-    def put_multipart(self, key, content):
-        """Like the AWS SDKs, aborts an upload whose completion has failed: no listing shows a half-completed one."""
-        if self.interrupted:
-            with contextlib.suppress(FileNotFoundError):
-                self.request("DELETE", self.interrupted[0], {"uploadId": self.interrupted[1]})
-        upload, tags = self.upload(key, [content])
-        self.interrupted = key, upload
-        self.complete(key, upload, tags)
-        self.interrupted = None
 
     def abort_uploads(self):
         """Aborts the uploads that failed requests have left, and returns their number."""

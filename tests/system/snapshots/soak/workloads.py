@@ -212,7 +212,7 @@ def s3_objects(worker):
         if draw < 0.2:
             worker.perform(lambda: bucket.request("DELETE", key), {name: None})
         elif draw < 0.5:
-            worker.perform(lambda: bucket.put_multipart(key, content), {name: content})
+            worker.perform(lambda: bucket.complete(key, *bucket.upload(key, [content])), {name: content})
         else:
             worker.perform(lambda: bucket.request("PUT", key, body=content), {name: content})
         yield 3
