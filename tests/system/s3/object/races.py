@@ -138,6 +138,30 @@ def test_a_node_dies_during_a_completion(bucket):
         old = new
 
 
+def test_an_abort_races_with_a_completion(bucket):
+    took, stored = 0, {}
+    for turn in range(ROUNDS + 1):  # the first one is only timed
+        key, body = f"key{turn}", data(100000, turn)
+        upload = Upload(bucket, key)
+        upload.part(1, body).expect(200)
+        aborter = threading.Timer(took * turn / ROUNDS, Bucket(bucket.name).request,
+                                  ("DELETE", key, {"uploadId": upload.id}), {"via": 1})
+        if turn:
+            aborter.start()
+        began = time.monotonic()
+        response = upload.complete()
+        if turn:
+            aborter.join()
+        else:
+            took = time.monotonic() - began
+        if response.code != "NoSuchUpload":
+            response.expect(200)
+            stored[key] = body
+    for key, body in stored.items():
+        assert bucket.get(key, via=2).expect(200).body == body, key
+    equal(bucket.request("GET", "", {"uploads": ""}).expect(200).texts("UploadId"), [])
+
+
 def attempt_upload(bucket):
     try:
         return Upload(bucket, "d/key")
