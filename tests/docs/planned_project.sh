@@ -17,6 +17,7 @@ make_planned_project() {
         tests+=" workdir: meson.project_source_root(), env: {'BUILD': meson.project_build_root()})"$'\n'
     done
     make_sample_project "$1" <<<"$tests"
+    : >tests/slow.txt
     cat >planned.sh <<'END'
 # planned.sh NAME [OPTION]: the variable PLAN_NAME has the exit status of each run. The default is 0.
 echo "+$*" >>trace

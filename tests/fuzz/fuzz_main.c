@@ -3,7 +3,7 @@
  *     fuzz_NAME [--runs N | --seconds S] [--seed N] [FILE]...
  *
  * It stops after N inputs, so every machine runs the same ones. --seconds, or else FUZZ_SECONDS,
- * replaces that count with a time.
+ * replaces that count with a time. FUZZ_PERCENT runs only that share of the N inputs.
  */
 #include "fuzz.h"
 
@@ -154,6 +154,9 @@ int main(int argc, char **argv)
     }
     if (argc > 1)
         return 0;
+    const char *percent = getenv("FUZZ_PERCENT");
+    if (percent != NULL)
+        runs = runs * strtoull(percent, NULL, 10) / 100;
     struct sigaction action = {.sa_handler = on_crash, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGABRT, &action, NULL);
     sigaction(SIGSEGV, &action, NULL);

@@ -24,7 +24,7 @@ usage: tests/run [--all | --long] [--strict] [--lint] [--stage STAGE]... [SUITE 
        tests/run --platforms [STAGE...]
        tests/run --containers [--strict]
 
-Without arguments, run the tests that cover every feature within 10 minutes on 2 cores. A system test
+Without arguments, run the tests that cover every feature in 8 to 16 minutes on 2 cores. A system test
 that fails is repeated once, alone; if it then passes, it is listed as flaky. No other run repeats a test.
 
   --all        run all stages, and so every test; installs PostgreSQL, Samba, an NFS server, S3 clients,
