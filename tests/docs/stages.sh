@@ -9,6 +9,7 @@ lint lint
 module unit
 api unit,threads
 decoder fuzz
+seeds sim
 links docs
 itself runner
 disk system disk
@@ -37,8 +38,9 @@ built 'plain/keys plain/disk'
 # Each stage alone. A folder that no stage names is in the last one.
 declare -A tests_of=(
     [lint]='plain/lint'
-    [plain]='plain/module plain/api plain/decoder plain/links plain/itself'
+    [plain]='plain/module plain/api plain/decoder plain/seeds plain/links plain/itself'
     [address]='sanitized/module sanitized/api sanitized/decoder sanitized/leaves'
+    [address-sim]='sanitized/seeds'
     [threads]='threads/api'
     [libfuzzer]='libfuzzer/decoder'
     [system-cluster]='plain/disk'
@@ -58,10 +60,10 @@ for stage in "${stages[@]}"; do
 done
 
 # A stage that fails does not stop the others, and repeats nothing.
-PLAN_disk=1 run 1 '18 passed, 1 failed' tests/run --all --strict
+PLAN_disk=1 run 1 '20 passed, 1 failed' tests/run --all --strict
 ran "${tests_of[*]}"
 [ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
-[ "$(tail -n 1 out)" = '18 passed, 1 failed' ] || fail "the totals are not the last line"
+[ "$(tail -n 1 out)" = '20 passed, 1 failed' ] || fail "the totals are not the last line"
 
 # A suite selects its tests in every stage, or in the given ones.
 run 0 '3 passed, 0 failed' tests/run fuzz
