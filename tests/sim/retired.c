@@ -111,9 +111,9 @@ static bool node_noted(struct sim *sim, node_id id, const struct session *sessio
         const struct sim_node *node = &sim->nodes[i];
         if (sim->retired->ids[i] != id)
             continue;
-        if (node->state == NODE_UP && core_id(node->core) == id)
+        if (node->state == NODE_UP && node->core->started && core_id(node->core) == id)
             return retire_noted(node->core, session);
-        return true; /* it is down: nobody can tell */
+        return true; /* it is down, or has not read its disk yet: nobody can tell */
     }
     return true;
 }
