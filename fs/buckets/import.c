@@ -366,7 +366,7 @@ void key_import_complete(struct key_import *key)
             update_version(key, own, &wanted->versions[i]);
         else if (wanted->versions[i].data == SAVED_UNREADABLE)
             continue;
-        else if (is_locked_out(key, i))
+        else if (own && is_locked_out(key, i))
             set_refused(key->import, REFUSAL_REPLACEMENT, wanted->key, &own->version.id, true);
         else if (wanted->versions[i].version.is_marker)
             add_version(key, i);

@@ -191,7 +191,7 @@ static void take_step(struct reap *reap, const struct walk_step *step)
             item->version = step->entry->identity.version;
         item->state = op_none(&item->version) ? ITEM_LISTED : ITEM_READY;
         reap_items_add(&reap->files, item);
-    } else if (step->depth == 0 && failure->error == -ENOENT) {
+    } else if (step->depth == 0 && failure != NULL && failure->error == -ENOENT) {
         reap->pass = PASS_TOP_IS_GONE;
     }
     if (step->event == WALK_FILE && parent->state == ITEM_SETTLED)

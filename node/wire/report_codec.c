@@ -62,6 +62,7 @@ static void write_value(struct json *json, const char *name, const struct report
 
 static void write_fields(struct json *json, const struct report_type *type, const uint8_t *object)
 {
+    assert(object != NULL);
     for (const struct report_field *field = type->fields(); field->name != NULL; field++) {
         const void *value = report_field_value(field, object);
         if (field->presence == FIELD_INLINE)

@@ -17,11 +17,11 @@
 #include "fs/core/store/xattr_list.h"
 #include "s3/object/parts.h"
 
-#define S3_UPLOADS_DIRECTORY "uploads"
-#define S3_XATTR_KEY         XATTR_UPLOAD_KEY
+#define S3_UPLOADS_DIRECTORY  "uploads"
+#define S3_XATTR_KEY          XATTR_UPLOAD_KEY
 #define S3_XATTR_GATHERED_KEY S3_XATTR_PREFIX "upload-key"
-#define S3_XATTR_ALGORITHM   S3_XATTR_PREFIX "checksum-algorithm"
-#define S3_XATTR_FULL_OBJECT S3_XATTR_PREFIX "checksum-full-object"
+#define S3_XATTR_ALGORITHM    S3_XATTR_PREFIX "checksum-algorithm"
+#define S3_XATTR_FULL_OBJECT  S3_XATTR_PREFIX "checksum-full-object"
 
 /* An ID has five fields of hexadecimal digits: the bucket directory's inode number, a digest of the
  * key, the time of creation in microseconds, a unique number, and s3_initiator_digest(). Earlier

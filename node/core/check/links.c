@@ -55,8 +55,9 @@ void links_compare(const struct core *core, struct check *check, struct slice ke
     struct file_names listed;
     bool may_be_new = check_may_write(check, &suspect.file.session) &&
                       version_is_recent(core, record, NAME_DUE_US);
-    const struct live_name *found = (const void *)buf_slice(&check->file.live_names).data;
-    suspect.have = check->file.live_names.size / sizeof *found;
+    struct slice live_names = buf_slice(&check->file.live_names);
+    const struct live_name *found = (const void *)live_names.data;
+    suspect.have = live_names.size / sizeof *found;
     if (suspect.have == 0 && check_is_whole(check) && !may_be_new) {
         suspect.kind = CHECK_UNREACHABLE_FILE;
         if (record->attributes.flags & FLAG_VERSIONED)

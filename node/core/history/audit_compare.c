@@ -325,6 +325,7 @@ bool audit_compare(struct core *core, uint32_t number, const struct electorate *
         return false;
     /* The peer that has missed the fewest writes has the fewest differences. */
     unsigned best = (unsigned)__builtin_ctz(left);
+    assert(best < electorate->member_count);
     for (unsigned i = best + 1; i < electorate->member_count; i++)
         if ((left & 1U << i) != 0 && hints_count(core, electorate->members[i]) <
                                          hints_count(core, electorate->members[best]))

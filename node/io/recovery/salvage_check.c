@@ -137,7 +137,7 @@ int salvage_check(struct salvage *salvage)
     if (status == 0)
         status =
             rocks_open(&rocks, salvage->made, ROCKS_DAMAGED, salvage->error, salvage->error_size);
-    if (status < 0)
+    if (status != 0)
         return status;
     status = drop_damaged(salvage, &rocks);
     if (status == 0)

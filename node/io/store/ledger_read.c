@@ -186,8 +186,9 @@ static bool share_waiting_scan(const struct ledger_read *read)
 
 static void answer_scan(const struct ledger_read *read, int status, const struct scan *scan)
 {
-    const struct resume *sharers = (const void *)buf_slice(&read->sharers).data;
-    for (size_t i = 0; i <= read->sharers.size / sizeof *sharers; i++)
+    struct slice bytes = buf_slice(&read->sharers);
+    const struct resume *sharers = (const void *)bytes.data;
+    for (size_t i = 0; i <= bytes.size / sizeof *sharers; i++)
         driver_event(read->ledger->driver,
                      &(struct core_event){.type = EVENT_SCANNED,
                                           .resume = i == 0 ? read->action->resume : sharers[i - 1],
