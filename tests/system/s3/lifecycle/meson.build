@@ -1,5 +1,5 @@
 test('s3_lifecycle', bash, args: files('expiry.sh'), suite: 'system', timeout: 300, env: system_env)
-foreach name : ['kept_directories', 'locked_directories', 'pass_cost', 'slow_command']
+foreach name : ['failed_completion', 'kept_directories', 'locked_directories', 'pass_cost', 'slow_command']
   test('s3_lifecycle_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
 endforeach
 
