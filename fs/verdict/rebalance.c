@@ -112,7 +112,8 @@ static struct estimate_share read_share(const struct share_info *share)
  * done long before the others begin. */
 static double read_rate(const struct rate_info *recent, double left)
 {
-    if (recent == NULL || recent->ms < RATE_MIN_MS || (double)recent->count * RATE_MIN_SHARE < left)
+    if (recent == NULL || recent->ms < RATE_MIN_MS ||
+        (double)recent->count * (double)RATE_MIN_SHARE < left)
         return 0;
     return 1000 * (double)recent->count / (double)recent->ms;
 }

@@ -92,8 +92,8 @@ static void names_that_are_not_utf8_survive(void **state)
     struct snapshots_report *clone = REPORT_CLONE(snapshots_report, &report);
     arena_free(&arena);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        assert_string_equal(clone->moments.items[0].names.items[i].data, names[i]);
-        assert_string_equal(clone->named.items[i].name.data, names[i]);
+        assert_string_equal((const char *)clone->moments.items[0].names.items[i].data, names[i]);
+        assert_string_equal((const char *)clone->named.items[i].name.data, names[i]);
     }
     report_free(clone);
 }

@@ -211,7 +211,7 @@ static char *find_short_node(struct remote *remote)
         struct status_report *status = cluster_decode_status(cluster, member->id);
         if (member->storing && !field_is(member->role, "witness") && status != NULL &&
             status->storage.full_percent.is_known &&
-            (double)status->storage.full_percent.value >= 100 - 100.0 / SPACE_SHORT_SHARE)
+            (double)status->storage.full_percent.value >= 100 - 100 / (double)SPACE_SHORT_SHARE)
             name = base_string(slice_str(member->name));
         report_free(status);
     }

@@ -12,7 +12,7 @@
 #include "core/view/view.h"
 
 /* A pass that is half a day behind its schedule does not rest, and gets a larger share. */
-static const double BEHIND = 0.5 / SCRUB_DAYS;
+static const double BEHIND = 0.5 / (double)SCRUB_DAYS;
 
 static void read_more(struct core *core);
 static void step_on_turn(struct core *core, struct pace_step *step);

@@ -259,7 +259,8 @@ void rocks_options_make(struct rocks *rocks)
     rocksdb_options_set_paranoid_checks(options, 1);
     /* Most writes look for a row that does not exist yet. */
     rocksdb_options_set_memtable_whole_key_filtering(options, 1);
-    rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 1.0 / MEMTABLE_FILTER_SHARE);
+    rocksdb_options_set_memtable_prefix_bloom_size_ratio(options,
+                                                         1.0 / (double)MEMTABLE_FILTER_SHARE);
     rocksdb_set_perf_level(PERF_COUNTERS_OFF); /* for this thread, which normally runs the loop */
     rocksdb_options_set_wal_bytes_per_sync(options, WAL_BYTES_PER_SYNC);
     rocksdb_options_compaction_readahead_size(options, COMPACTION_READ_SIZE);
