@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # A machine with its own settings and logs, and assertions on toystore report. Source this after lib.sh.
 cd "${work:?}" || die "no directory"
-mkdir -p etc/toystore
+mkdir -p etc/toystore etc/ssl
+cp /etc/ssl/openssl.cnf etc/ssl # openssl 3.5 makes no certificate without it
 cp -a /etc/{alternatives,ld.so.cache,passwd,group,os-release} etc 2>/dev/null
 mount --bind etc /etc && mount -t tmpfs none /var/log && mount -t tmpfs none /run || die "cannot hide the host's files"
 

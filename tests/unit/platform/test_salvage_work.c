@@ -1,5 +1,6 @@
 /* A repair writes in proportion to the damage, goes on after a kill, and never shows an older
  * version or an absent key in place of a lost record. */
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
@@ -20,6 +21,7 @@
 
 enum { KEYS = 2000, VALUE_SIZE = 500, KILLED = 9, BLOCK_KEYS_MAX = 12 };
 
+static const char *program;
 static char directory[64], error[300];
 static unsigned key_count;
 static uint64_t free_bytes = UINT64_MAX;
@@ -34,6 +36,17 @@ int statvfs(const char *path, struct statvfs *ret)
     if (status == 0 && free_bytes != UINT64_MAX)
         ret->f_bavail = free_bytes / ret->f_frsize;
     return status;
+}
+
+/* Wraps RocksDB's function. From version 8.4 on, the default would merge a database this small into
+ * one level, but these tests need the several levels of a large one. */
+rocksdb_options_t *rocksdb_options_create(void)
+{
+    rocksdb_options_t *(*create)(void);
+    *(void **)&create = dlsym(RTLD_NEXT, "rocksdb_options_create");
+    rocksdb_options_t *options = create();
+    rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 0);
+    return options;
 }
 
 static const char *path_of(const char *name)
@@ -286,7 +299,9 @@ static int repair_in_child(void)
     int result;
     pid_t child = fork();
     if (child == 0) {
-        execl("/proc/self/exe", "test_salvage_work", directory, (char *)NULL);
+        /* In a cross build, meson names the emulator in this variable. */
+        execl("/bin/sh", "sh", "-c", "exec $MESON_EXE_WRAPPER \"$0\" \"$1\"", program, directory,
+              (char *)NULL);
         _exit(1);
     }
     assert_int_equal(waitpid(child, &result, 0), child);
@@ -378,6 +393,7 @@ int main(int argc, char **argv)
         TEST(the_copy_of_an_earlier_release_is_not_continued),
         TEST(a_copy_that_cannot_fit_is_refused_with_the_remedy),
     };
+    program = argv[0];
     if (argc == 1)
         return cmocka_run_group_tests(tests, NULL, NULL);
     snprintf(directory, sizeof directory, "%s", argv[1]);
