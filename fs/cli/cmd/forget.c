@@ -401,6 +401,12 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     fputs("toystore: copies of the file, also those that share its data on disk (cp, undelete, S3 "
           "copies), still have that data; delete and forget each of them too\n",
           stderr);
+    /* Chunks are found through a file's id, which only a snapshot that lists the file reveals. */
+    if (forget->time_count > 0)
+        fputs("toystore: not searched: large files at this path that no snapshot lists. A snapshot "
+              "that was taken as such a file was written or deleted keeps its chunks; see \"Erase "
+              "a file everywhere\" in the operations guide\n",
+              stderr);
     return EXIT_DONE;
 }
 

@@ -12,7 +12,7 @@ make_secret() { # NAME BYTES
     cp "$work/$1" "$top/$1" && sync "$top/$1"
 }
 on_disks() { grep -rlaF "$(head -c 40 "$work/$1")" "$work"/d[123]; }
-for file in tiny:60 small:9000 large:2000000 other:60 absent:60; do
+for file in tiny:60 small:9000 large:2000000 other:60 absent:60 noted:60; do
     make_secret "${file%:*}" "${file#*:}"
 done
 says 0 "" snapshot first
@@ -20,7 +20,7 @@ for name in tiny small large; do
     mv "$top/$name" "$top/$name.moved"
 done
 says 0 "" snapshot second
-rm "$top"/*.moved "$top/other" "$top/absent"
+rm "$top"/*.moved "$top/other" "$top/absent" "$top/noted"
 
 for name in tiny small large; do
     on_disks $name >/dev/null || die "$name cannot be found on the disks even before --forget"
@@ -31,6 +31,7 @@ for name in tiny small large; do
 done
 toystore get --at first other | cmp - "$work/other" || fail "another file was forgotten"
 says 1 "no snapshot has a file at this path" history --forget never
+says 0 "not searched: large files at this path that no snapshot lists" history --forget noted
 
 make_secret open 2000000
 says 0 "" snapshot third
