@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # toystore-provision sets the variables
 # The provisioner's requests to the Kubernetes API.
 page_size=500
+CONFLICT=4 # the status of api if the object has changed since it was read
 collections=(/apis/storage.k8s.io/v1/storageclasses /api/v1/persistentvolumeclaims /api/v1/persistentvolumes)
 
 request() { # PATH [OPTION OF CURL...]
@@ -18,6 +19,7 @@ api() {
         return
     fi
     echo "$1 $2: $(jq -r '.message // empty' <<<"$response" 2>/dev/null)" >&2
+    [ "$(jq -r .reason <<<"$response" 2>/dev/null)" != Conflict ] || return $CONFLICT
     return 1
 }
 

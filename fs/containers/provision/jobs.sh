@@ -5,12 +5,17 @@
 field() { jq -rc "$1 // empty" <<<"$job"; }
 
 # set_finalizer present|absent: changes the job's object, unless it is gone or has been replaced.
+# Conflicts are normal, because Kubernetes binds a claim as soon as its volume exists.
 set_finalizer() {
-    local patch
-    patch=$(api GET "$path" | jq -c --arg driver "$driver" --arg want "$1" --arg uid "$uid" '.metadata | {metadata: {
-        uid: $uid, resourceVersion,
-        finalizers: ((.finalizers // []) - [$driver] + if $want == "present" then [$driver] else [] end)}}')
-    api PATCH "$path" "$patch" >/dev/null
+    local patch attempt attempts_max=8
+    for ((attempt = 0; attempt < attempts_max; attempt++)); do
+        patch=$(api GET "$path" | jq -c --arg driver "$driver" --arg want "$1" --arg uid "$uid" '.metadata | {metadata: {
+            uid: $uid, resourceVersion,
+            finalizers: ((.finalizers // []) - [$driver] + if $want == "present" then [$driver] else [] end)}}')
+        api PATCH "$path" "$patch" >/dev/null && return 0
+        [ $? = "$CONFLICT" ] || break
+    done
+    return 1
 }
 
 report() { # TYPE REASON MESSAGE
