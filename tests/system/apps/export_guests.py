@@ -71,12 +71,18 @@ def check_quota(guest, expected):
 def check_revocation(guest, other, revoke):
     """Both guests have a file open, and the other one keeps calling."""
     read_open, read_other = guest.keep_open("shared"), other.keep_open("shared")
+
+    def check_other():
+        # With libnfs, all opens of a file share one state, so closing "shared" here would also end read_other.
+        assert other.read("file") == b"other" and read_other() == b"hello"
+
     assert read_open() == b"hello"
+    check_other()
     revoker = threading.Thread(target=revoke)
     deadline = time.monotonic() + 10
     revoker.start()
     while revoker.is_alive() or not refusal(read_open):
         assert time.monotonic() < deadline, "the guest still reads"
-        assert read_other() == other.read("shared") == b"hello"
+        check_other()
     check_stranger(lambda: guest)
-    assert read_other() == other.read("shared") == b"hello"
+    check_other()
