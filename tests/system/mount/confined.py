@@ -6,7 +6,7 @@ import contextlib
 import ctypes
 import errno
 import fcntl
-import http.client
+import json
 import os
 import pickle
 import struct
@@ -17,6 +17,7 @@ import time
 from pathlib import Path
 
 from handles import Handle, checked, libc, take
+from register_load import Client, as_bytes
 
 GUEST, STAFF = Path("plain/projects/guest"), Path("plain/projects/staff")
 DEEP = "projects/guest/a/b/c/d/deep"
@@ -96,11 +97,12 @@ def boundary():
 
 def cost():
     """Counts the gets that leave the mount. Without a boundary, a cold handle needs two: its record and its entry."""
+    mount = Client("127.0.0.10")
+
     def gets():
-        connection = http.client.HTTPConnection("127.0.0.1", 8080)
-        connection.request("GET", "/.toystore/metrics")
-        metrics = dict(line.rsplit(" ", 1) for line in connection.getresponse().read().decode().splitlines())
-        return int(metrics['toystore_request_seconds_count{request="get"}']) - int(metrics["toystore_lease_answers"])
+        # The HTTP metrics page would add gets of its own.
+        metrics = json.loads(as_bytes(mount.call("Report", "metrics", "")[0][1]))
+        return metrics["request_times"]["get"]["count"] - metrics["lease_answers"]
 
     def gets_for(*paths):
         before = gets()
@@ -108,10 +110,9 @@ def cost():
             expect("OK", handle)
         return gets() - before
 
-    # The metrics page has gets of its own, and a lease may end during any one attempt.
-    attempts = [(gets_for(), gets_for(path), gets_for(path, path, path)) for path in COLD]
-    idle, cold, warm = map(min, zip(*attempts))
-    cold, warm = cold - idle, warm - idle
+    # A lease may end during any one attempt.
+    attempts = [(gets_for(path), gets_for(path, path, path)) for path in COLD]
+    cold, warm = map(min, zip(*attempts))
     print("gets for a cold handle:", cold, "and for a warm one:", warm)
     assert 2 <= cold <= 2 + 12 and warm == 0
 

@@ -2,9 +2,10 @@
 # A mount with --root and -o export resolves no file handle outside its directory; confined.py has the steps.
 . "$(dirname "$0")/../handover/common.sh"
 [ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] || skip "only root can open a file by its handle"
+export PYTHONPATH=$here/../lib
 step() { python3 -B "$here/confined.py" "$work" "$@" 9<"$work/part" || fail "$*"; }
 client=(--seed "$(host 1)" "${production_probes[@]}")
-mount_part() { start_mount part "${client[@]}" --root "$1" -o export,timeout=5 --http 127.0.0.1:8080; }
+mount_part() { start_mount part "${client[@]}" --root "$1" -o export,timeout=5 --host "$(host 9)"; }
 
 start_cluster 3 "${production_probes[@]}"
 start_mount whole "${client[@]}" -o export

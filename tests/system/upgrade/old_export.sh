@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../lib/oom_score.sh"
 [ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] || skip "only root can open a file by its handle"
 old=$("$here/build_release.sh" "$BUILD" 7) || exit
+export PYTHONPATH=$here/../lib
 step() { python3 -B "$here/../mount/confined.py" "$work" "$@" 9<"$work/part"; }
 switch_to() { # EXECUTABLE NAME
     install_executable "$1"
