@@ -23,6 +23,8 @@ static int begin(void **state)
     store.protocol = 4;
     a = fs_new(&(struct fs_config){.face = face_of_its_own(&sessions[0]), .exports = true});
     b = fs_new(&(struct fs_config){.face = face_of_its_own(&sessions[1]), .exports = true});
+    fs_start(a);
+    fs_start(b);
     plain = fs_new(&(struct fs_config){.face = face_of_its_own(&sessions[2])});
     return 0;
 }
@@ -339,9 +341,26 @@ static void it_costs_nothing_else(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+static uint64_t refuse_timer(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
+{
+    (void)arg, (void)fire, (void)fire_arg;
+    fail_msg("a timer of %u ms was set", ms);
+    return 0;
+}
+
+/* A mount creates its file system on the main thread, while the event loop runs on another. */
+static void creation_sets_no_timer(void **state)
+{
+    (void)state;
+    struct fs_config config = {.face = face_of_its_own(&sessions[0]), .exports = true};
+    config.face.after = refuse_timer;
+    fs_free(fs_new(&config));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(creation_sets_no_timer),
         TEST(a_file_is_found),
         TEST(a_renamed_file_is_found),
         TEST(one_that_a_mount_without_exports_has_renamed_is_found),

@@ -99,8 +99,12 @@ struct fs *fs_new(const struct fs_config *config)
     classes_new(fs);
     fs->locks = base_alloc(sizeof *fs->locks);
     list_init(&fs->locks->files);
-    export_gc_start(fs);
     return fs;
+}
+
+void fs_start(struct fs *fs)
+{
+    export_gc_start(fs);
 }
 
 void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name)

@@ -8,7 +8,10 @@
 
 #include "fs/core/listing/listing.h"
 
+/* May run on any thread, so it must neither set a timer nor submit a request. */
 struct fs *fs_new(const struct fs_config *config);
+/* Starts the background work of an export. Call it once, on the store's thread. */
+void fs_start(struct fs *fs);
 /* Publishes the changes of all handles. Calls `done` when that has succeeded or failed, and the
  * background work (directory times, locks, deletion of replaced data) has ended too. A file system
  * that ends its session waits for the background work only while nodes answer, so some of it may

@@ -464,6 +464,7 @@ static void begin_to_notify(void *arg)
 int session_serve(struct session *session)
 {
     open_files_report(session->config.node, session->ops.fs);
+    fs_start(session->ops.fs);
     sweep(session);
     dentry_hooks_start(&session->dentry_hooks);
     if (session->config.root == NULL || session->config.resumed)
