@@ -6,6 +6,7 @@ export PYTHONPATH=$here/../lib
 step() { python3 -B "$here/confined.py" "$work" "$@" 9<"$work/part" || fail "$*"; }
 client=(--seed "$(host 1)" "${production_probes[@]}")
 mount_part() { start_mount part "${client[@]}" --root "$1" -o export,timeout=5 --host "$(host 9)"; }
+knows_part() { ts "$1" members | grep -wF "$(host 9)" | grep -w alive; }
 
 start_cluster 3 "${production_probes[@]}"
 start_mount whole "${client[@]}" -o export
@@ -13,6 +14,8 @@ start_mount plain "${client[@]}"
 mkdir "$work/part"
 step prepare
 mount_part projects/guest
+# A replica grants the mount no lease until gossip has announced it.
+for i in 1 2 3; do wait_for 30 knows_part $i || die "node $i does not know the mount"; done
 step cost
 step boundary
 mv "$work"/plain/projects/{guest,renamed} && mkdir "$work/plain/projects/guest" || die "cannot rename"
