@@ -13,7 +13,8 @@ for i in 1 2 3 4; do count_loop_bytes "$i"; done
 start_s3_cluster 4 "${options[@]}"
 ts 1 config stripe 2 >/dev/null || die "no stripe"
 wait_for 60 settled 1 4 || die "the stripe does not settle"
-start_mount writer --seed "$(host 1)" --host "$(host 101)" --secret-file "$secret_file"
+# An export starts background work of its own, which ThreadSanitizer should see too.
+start_mount writer --seed "$(host 1)" --host "$(host 101)" --secret-file "$secret_file" -o export
 start_mount reader --seed "$(host 1)" --host "$(host 102)" --secret-file "$secret_file"
 mkdir "$work"/writer/{copies,coded}
 ts 1 class coded coded >/dev/null || die "no class"
