@@ -81,6 +81,12 @@ const struct layout *view_newest(const struct core *core)
     return NULL;
 }
 
+const struct layout *view_oldest(const struct core *core)
+{
+    (void)core;
+    return NULL;
+}
+
 uint32_t view_partition_count(const struct core *core)
 {
     (void)core;

@@ -41,6 +41,8 @@ struct member_entry {
     bool clock_heard, clock_told; /* told: that it is far ahead */
     int64_t clock_off_us;         /* the member's core->clock_off_us, at its last Hello */
     uint64_t greeted_until_us;    /* until then, that Hello is recent */
+    bool announces_time;          /* its last datagram had the cluster's time */
+    int64_t announced_ahead_us;   /* how far that is ahead of this node's clock */
     struct condition condition;
     uint64_t trips_us[TRIPS_KEPT]; /* of pings that it answered */
     unsigned trip_count;           /* so far */

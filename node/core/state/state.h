@@ -112,6 +112,8 @@ struct core {
     int64_t wall_us;
     int64_t clock_off_us; /* so far the cluster's clock stands ahead of this node's */
     uint64_t hybrid_us;   /* highest op time given or told */
+    /* From this time on, it knows the cluster's time; 0 until it has heard a storage node's clock. */
+    uint64_t clock_learned_us;
     struct snapshot_clock snapshot_clock;
     struct retention retention; /* from the history settings (core/history/history.h) */
     struct prng prng;

@@ -213,6 +213,7 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
         hear_all(core, &datagram.news);
     m = members_get(core, datagram.from);
     if (m != NULL && datagram.from != core->id) {
+        swim_clock_announced(core, m, datagram.cluster_us);
         swim_clock_heard(core, m, datagram.wall_us);
         condition_heard(&m->condition, &datagram.condition);
         if (progress_hear(core, datagram.from, datagram.progress, (struct node_progress){0}))

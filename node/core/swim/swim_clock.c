@@ -12,10 +12,10 @@
 enum { CLOCK_AHEAD_US = HYBRID_AHEAD_US_MAX, CLOCK_WELL_US = CLOCK_AHEAD_US / 2 };
 enum { MEDIAN_OF_MAX = 64, CLOCK_STEP_US = 1000000 };
 /* After a restart, a member may vote before gossip says that it is alive. Its clock counts for so
- * long after its Hello. */
+ * long after its Hello. It also has so long to learn the cluster's time. */
 enum { GREETED_US = 5000000 };
-/* Later times in a Hello are malformed. The bound leaves room for adding them. */
-#define HELLO_TIME_US_MAX (1ULL << 60)
+/* Later times in a message are malformed. The bound leaves room for adding them. */
+#define TIME_US_MAX (1ULL << 60)
 
 static void sort(int64_t *list, size_t count)
 {
@@ -32,22 +32,50 @@ static bool is_freshly_greeted(const struct core *core, const struct member_entr
     return core->now_us < entry->greeted_until_us;
 }
 
-/* Returns the offset of the cluster's time so far. A node that has yet to hear some clock of the
- * ring may have just started, and takes the offset from a node that has answered its Hello. */
+static bool is_running_storage_node(const struct core *core, const struct member_entry *entry)
+{
+    return entry->member->storing &&
+           (members_alive(core, entry->member->id) || is_freshly_greeted(core, entry));
+}
+
+/* A node that has just started first learns the cluster's time from the others. */
+static bool knows_cluster_time(const struct core *core)
+{
+    return core->clock_learned_us != 0 && core->now_us >= core->clock_learned_us;
+}
+
+static void begin_learning(struct core *core)
+{
+    const struct layout *oldest = view_oldest(core);
+    bool was_alone =
+        oldest != NULL && oldest->member_count == 1 && oldest->members[0].id == core->id;
+    core->clock_learned_us = max_u64(core->now_us + (was_alone ? 0 : GREETED_US), 1);
+}
+
+uint64_t swim_clock_announced_us(const struct core *core)
+{
+    return core->config.storing && knows_cluster_time(core) ? core_cluster_us(core) : 0;
+}
+
+/* Returns the offset of the cluster's time so far. So that all members agree, it is that of the
+ * storage node with the lowest id that announces one. Until there is such a node, one that has just
+ * started takes it from the reply to its Hello. */
 static int64_t previous_off_us(const struct core *core)
 {
-    const struct layout *newest = view_newest(core);
-    const struct member_entry *greeted = NULL;
-    bool has_heard_all = true;
-    for (size_t i = 1; newest != NULL && i < members_count(core); i++) {
+    node_id lowest = swim_clock_announced_us(core) != 0 ? core->id : 0;
+    int64_t off_us = core->clock_off_us;
+    for (size_t i = 1; i < members_count(core); i++) {
         const struct member_entry *entry = core->members->list[i];
-        if (layout_find(newest, entry->member->id) == NULL)
+        if (!is_running_storage_node(core, entry))
             continue;
-        has_heard_all = has_heard_all && entry->clock_heard;
-        greeted = is_freshly_greeted(core, entry) ? entry : greeted;
+        if (entry->announces_time && (lowest == 0 || entry->member->id < lowest)) {
+            lowest = entry->member->id;
+            off_us = entry->announced_ahead_us;
+        } else if (lowest == 0 && is_freshly_greeted(core, entry)) {
+            off_us = entry->clock_ahead_us + entry->clock_off_us;
+        }
     }
-    return has_heard_all || greeted == NULL ? core->clock_off_us
-                                            : greeted->clock_ahead_us + greeted->clock_off_us;
+    return off_us;
 }
 
 static void set_median(struct core *core)
@@ -56,9 +84,7 @@ static void set_median(struct core *core)
     size_t count = 0;
     for (size_t i = 0; i < members_count(core) && count < MEDIAN_OF_MAX; i++) {
         const struct member *member = members_at(core, i);
-        bool is_running =
-            members_alive(core, member->id) || is_freshly_greeted(core, core->members->list[i]);
-        if (member->storing && is_running &&
+        if (is_running_storage_node(core, core->members->list[i]) &&
             (member->id == core->id || core->members->list[i]->clock_heard))
             ahead_us[count++] = member->id == core->id ? 0 : swim_clock_ahead_us(core, i);
     }
@@ -79,22 +105,42 @@ void swim_clock_stepped(struct core *core, int64_t step_us)
 {
     if (step_us > -CLOCK_STEP_US && step_us < CLOCK_STEP_US)
         return;
-    for (size_t i = 1; i < members_count(core); i++)
-        if (core->members->list[i]->clock_heard)
-            core->members->list[i]->clock_ahead_us -= step_us;
+    for (size_t i = 1; i < members_count(core); i++) {
+        struct member_entry *entry = core->members->list[i];
+        entry->clock_ahead_us -= entry->clock_heard ? step_us : 0;
+        entry->announced_ahead_us -= entry->announces_time ? step_us : 0;
+    }
     core->clock_off_us -= step_us;
     set_median(core);
+}
+
+/* A late message understates a clock. A higher reading therefore counts at once, and a lower one
+ * gradually. */
+static int64_t updated_ahead_us(const struct core *core, bool has_previous, int64_t previous_us,
+                                uint64_t reading_us)
+{
+    int64_t ahead_us = (int64_t)reading_us - core->wall_us;
+    return has_previous && ahead_us < previous_us ? previous_us - (previous_us - ahead_us) / 4
+                                                  : ahead_us;
+}
+
+void swim_clock_announced(struct core *core, struct member_entry *entry, uint64_t cluster_us)
+{
+    bool announces = cluster_us != 0 && cluster_us <= TIME_US_MAX && core->wall_us > 0;
+    if (announces)
+        entry->announced_ahead_us =
+            updated_ahead_us(core, entry->announces_time, entry->announced_ahead_us, cluster_us);
+    entry->announces_time = announces;
 }
 
 void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_us)
 {
     if (wall_us == 0 || wall_us > INT64_MAX || core->wall_us <= 0)
         return; /* of an older version, or before 1970 */
-    /* What is late says less than it is: the highest counts, and is forgotten after a while. */
-    int64_t ahead_us = (int64_t)wall_us - core->wall_us;
-    int64_t lost_us = m->clock_ahead_us - ahead_us;
-    m->clock_ahead_us = lost_us > 0 && m->clock_heard ? m->clock_ahead_us - lost_us / 4 : ahead_us;
+    m->clock_ahead_us = updated_ahead_us(core, m->clock_heard, m->clock_ahead_us, wall_us);
     m->clock_heard = true;
+    if (m->member->storing && core->clock_learned_us == 0)
+        begin_learning(core);
     set_median(core);
     if (!m->clock_told && m->clock_ahead_us > CLOCK_AHEAD_US)
         core_log(core, LOG_WARNING,
@@ -117,8 +163,8 @@ void swim_clock_reported(struct core *core, node_id id, uint64_t wall_us)
 void swim_clock_greeted(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us)
 {
     struct member_entry *entry = id != core->id ? members_get(core, id) : NULL;
-    if (entry == NULL || wall_us == 0 || wall_us > HELLO_TIME_US_MAX ||
-        cluster_us > HELLO_TIME_US_MAX || core->wall_us <= 0)
+    if (entry == NULL || wall_us == 0 || wall_us > TIME_US_MAX ||
+        cluster_us > TIME_US_MAX || core->wall_us <= 0)
         return;
     entry->clock_off_us = (int64_t)cluster_us - (int64_t)wall_us;
     entry->greeted_until_us = core->now_us + GREETED_US;

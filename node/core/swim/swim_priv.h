@@ -108,6 +108,10 @@ uint64_t swim_suspicion_us(const struct core *core, unsigned confirmations);
 
 /* ---- swim_clock.c ---- */
 void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_us);
+/* Returns the cluster's time for this node's datagrams, or 0 if others must not follow it. */
+uint64_t swim_clock_announced_us(const struct core *core);
+/* Notes that value from a member's datagram. Call it before swim_clock_heard(). */
+void swim_clock_announced(struct core *core, struct member_entry *entry, uint64_t cluster_us);
 int64_t swim_clock_ahead_us(const struct core *core, size_t position); /* as members_at */
 bool swim_clock_wrong(const struct core *core, size_t position);       /* far ahead */
 
@@ -151,6 +155,7 @@ struct datagram {
     uint64_t speaks;       /* its highest protocol version */
     struct condition condition;
     struct node_progress progress;
+    uint64_t cluster_us; /* the sender's swim_clock_announced_us() */
     node_id from, target;
     struct cursor news; /* news_read until it is at its end */
 };

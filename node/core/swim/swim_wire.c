@@ -7,7 +7,8 @@
 #include "wire/messages.h"
 #include "wire/pack.h"
 
-/* DATAGRAM_LEAST: what the first version sends. A storage node adds its counters to the rest. */
+/* DATAGRAM_LEAST: what the first version sends. A storage node adds its counters and the
+ * cluster's time to the rest. */
 enum { DATAGRAM_FORMAT = 1, DATAGRAM_LEAST = 7, DATAGRAM_FIELDS = 11 };
 
 static void put_text(struct buf *out, const char *text)
@@ -55,7 +56,7 @@ void datagram_begin(struct buf *out, const struct core *core, enum datagram_type
     bool has_progress = !first_version && core->config.storing;
     bool has_disk = has_progress || (!first_version && core->condition.disk_size != 0);
     int fields = first_version ? DATAGRAM_LEAST + 1
-                 : has_progress ? DATAGRAM_FIELDS + 1
+                 : has_progress ? DATAGRAM_FIELDS + 2
                  : has_disk    ? DATAGRAM_FIELDS
                                : DATAGRAM_FIELDS - 2;
     pack_array(out, (uint32_t)fields + PROTOCOL_TAIL);
@@ -73,8 +74,10 @@ void datagram_begin(struct buf *out, const struct core *core, enum datagram_type
         pack_u64(out, core->condition.disk_size);
         pack_u64(out, core->condition.disk_free);
     }
-    if (has_progress)
+    if (has_progress) {
         wire_put_PROGRESS(out, progress_own(core));
+        pack_u64(out, swim_clock_announced_us(core));
+    }
     put_tail(out);
 }
 
@@ -101,8 +104,11 @@ bool datagram_decode(struct slice bytes, struct datagram *ret)
                                      !cursor_u64(&cursor, &ret->condition.disk_free)))
         return false;
     struct cursor ahead = cursor;
-    if (count <= DATAGRAM_FIELDS || !wire_get_PROGRESS(&ahead, &ret->progress))
+    bool has_progress = count > DATAGRAM_FIELDS && wire_get_PROGRESS(&ahead, &ret->progress);
+    if (!has_progress)
         ret->progress = (struct node_progress){0};
+    if (!has_progress || count == DATAGRAM_FIELDS + 1 || !cursor_u64(&ahead, &ret->cluster_us))
+        ret->cluster_us = 0;
     for (uint32_t i = DATAGRAM_FIELDS; i < count; i++)
         if (!cursor_skip(&cursor, NULL))
             return false;
