@@ -306,11 +306,11 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
     ("disk_changed disk_outdated bad_sectors copies_mending names_mending client_unknown machine_slow change_waiting",
      "", Administrator.wait),
     ("member_absent recovery_waits member_waited_for single_copy chunks_missing losses_unknown jobs_unknown "
-     "clock_unknown data_lost snapshots_overdue history_unconfirmed store_damaged",
+     "clock_unknown buckets_unknown data_lost snapshots_overdue history_unconfirmed store_damaged",
      r"\bstart\b|\breplace\b", Administrator.start_or_replace),
     ("member_unknown member_absent member_waited_for recovery_waits", "check .*network|resolve th",
      Administrator.start_or_replace),
-    ("member_unknown losses_unknown jobs_unknown clock_unknown", "^try again", Administrator.wait),
+    ("member_unknown losses_unknown jobs_unknown clock_unknown buckets_unknown", "^try again", Administrator.wait),
     ("snapshots_overdue chunks_no_space", "^this ends by itself|^read the logs|^check |^reduce |^mount or",
      Administrator.wait),  # a disk or a silent node has a warning of its own
     ("few_members one_data_node", "add a (data )?node|^this ends", Administrator.wait),  # the replacement is joining
