@@ -7,6 +7,8 @@
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"
 
+#include <stdlib.h>
+
 /* Datagrams take their time, and those that waited for a paused process come late: a clock seems
  * behind by that, never ahead. So ahead is what is told. */
 enum { CLOCK_AHEAD_US = HYBRID_AHEAD_US_MAX, CLOCK_WELL_US = CLOCK_AHEAD_US / 2 };
@@ -44,12 +46,15 @@ static bool knows_cluster_time(const struct core *core)
     return core->clock_learned_us != 0 && core->now_us >= core->clock_learned_us;
 }
 
-static void begin_learning(struct core *core)
+static bool is_alone_in_ring(const struct core *core)
 {
     const struct layout *oldest = view_oldest(core);
-    bool was_alone =
-        oldest != NULL && oldest->member_count == 1 && oldest->members[0].id == core->id;
-    core->clock_learned_us = max_u64(core->now_us + (was_alone ? 0 : GREETED_US), 1);
+    return oldest != NULL && oldest->member_count == 1 && oldest->members[0].id == core->id;
+}
+
+static void begin_learning(struct core *core)
+{
+    core->clock_learned_us = max_u64(core->now_us + (is_alone_in_ring(core) ? 0 : GREETED_US), 1);
 }
 
 uint64_t swim_clock_announced_us(const struct core *core)
@@ -78,15 +83,32 @@ static int64_t previous_off_us(const struct core *core)
     return off_us;
 }
 
+/* The last running storage node keeps the time that it had with the others, because its own clock
+ * may be the wrong one. Mounts follow it. */
+static bool keeps_cluster_time(const struct core *core, const struct member_entry *last)
+{
+    if (last->member->id != core->id)
+        return last->announces_time;
+    return core->clock_learned_us != 0 && !is_alone_in_ring(core);
+}
+
 static void set_median(struct core *core)
 {
     int64_t ahead_us[MEDIAN_OF_MAX];
     size_t count = 0;
+    const struct member_entry *last = NULL;
     for (size_t i = 0; i < members_count(core) && count < MEDIAN_OF_MAX; i++) {
-        const struct member *member = members_at(core, i);
-        if (is_running_storage_node(core, core->members->list[i]) &&
-            (member->id == core->id || core->members->list[i]->clock_heard))
-            ahead_us[count++] = member->id == core->id ? 0 : swim_clock_ahead_us(core, i);
+        const struct member_entry *entry = core->members->list[i];
+        bool is_self = entry->member->id == core->id;
+        if (!is_running_storage_node(core, entry) || !(is_self || entry->clock_heard))
+            continue;
+        ahead_us[count++] = is_self ? 0 : entry->clock_ahead_us;
+        last = entry;
+    }
+    if (count == 1 && keeps_cluster_time(core, last)) {
+        int64_t previous_us = previous_off_us(core);
+        if (llabs(previous_us - ahead_us[0]) > CLOCK_AHEAD_US)
+            ahead_us[0] = previous_us;
     }
     sort(ahead_us, count);
     int64_t low_us = count == 0 ? 0 : ahead_us[(count - 1) / 2];
@@ -99,6 +121,11 @@ static void set_median(struct core *core)
         int64_t previous_us = previous_off_us(core);
         core->clock_off_us = previous_us - low_us <= high_us - previous_us ? low_us : high_us;
     }
+}
+
+void swim_clock_view_changed(struct core *core)
+{
+    set_median(core);
 }
 
 void swim_clock_stepped(struct core *core, int64_t step_us)
@@ -135,7 +162,7 @@ void swim_clock_announced(struct core *core, struct member_entry *entry, uint64_
 
 void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_us)
 {
-    if (wall_us == 0 || wall_us > INT64_MAX || core->wall_us <= 0)
+    if (wall_us == 0 || wall_us > TIME_US_MAX || core->wall_us <= 0)
         return; /* of an older version, or before 1970 */
     m->clock_ahead_us = updated_ahead_us(core, m->clock_heard, m->clock_ahead_us, wall_us);
     m->clock_heard = true;

@@ -259,6 +259,7 @@ void join_exchange_soon(struct core *core)
 void swim_view_changed(struct core *core)
 {
     swim_forget_foreign(core);
+    swim_clock_view_changed(core);
     if (core->started && !core->swim->left && somebody_unknown(core))
         timer_set(core, &core->swim->exchange, core->now_us, on_exchange);
 }

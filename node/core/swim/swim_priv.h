@@ -112,6 +112,8 @@ void swim_clock_heard(struct core *core, struct member_entry *m, uint64_t wall_u
 uint64_t swim_clock_announced_us(const struct core *core);
 /* Notes that value from a member's datagram. Call it before swim_clock_heard(). */
 void swim_clock_announced(struct core *core, struct member_entry *entry, uint64_t cluster_us);
+/* Chooses the cluster's time again: a node that remains alone in the ring hears no more clocks. */
+void swim_clock_view_changed(struct core *core);
 int64_t swim_clock_ahead_us(const struct core *core, size_t position); /* as members_at */
 bool swim_clock_wrong(const struct core *core, size_t position);       /* far ahead */
 

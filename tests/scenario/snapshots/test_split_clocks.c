@@ -114,6 +114,39 @@ static void a_wrong_clock_is_corrected(void **state)
     }
 }
 
+/* For a while, only the node with the wrong clock and a mount are running. */
+static void the_node_with_the_right_clock_restarts(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4 * ERROR_COUNT; i++) {
+        unsigned wrong = i % 2, right = 1 - wrong;
+        start(2);
+        assert_int_equal(cluster_join_client(), 2);
+        cluster_clock(wrong, errors_s[i / 4] * SECOND);
+        cluster_run_ms(20000);
+        (i % 4 < 2 ? cluster_end : cluster_kill)(right);
+        cluster_run_ms(MINUTE_MS);
+        assert_close(time_at(wrong), cluster_core(2)->wall_us);
+        assert_close(time_at(2), cluster_core(2)->wall_us);
+        cluster_restart(right);
+        assert_one_time(3, right);
+    }
+}
+
+static void the_last_node_of_the_ring_uses_its_own_clock(void **state)
+{
+    (void)state;
+    start(2);
+    cluster_clock(0, 600 * SECOND);
+    cluster_run_ms(20000);
+    node_id removed = cluster_id(1);
+    cluster_kill(1);
+    cluster_run_ms(MINUTE_MS);
+    assert_int_equal(cluster_change(0, "remove", removed, true, true), TOYSTORE_OK);
+    cluster_run_ms(MINUTE_MS);
+    assert_one_time(1, 0);
+}
+
 /* In these cases nothing shows which clock is right. */
 static void all_restart_and_half_are_wrong(void **state)
 {
@@ -154,6 +187,8 @@ int main(void)
         cmocka_unit_test_teardown(a_second_node_joins_with_a_wrong_clock, stop),
         cmocka_unit_test_teardown(a_mount_has_the_same_wrong_clock, stop),
         cmocka_unit_test_teardown(a_wrong_clock_is_corrected, stop),
+        cmocka_unit_test_teardown(the_node_with_the_right_clock_restarts, stop),
+        cmocka_unit_test_teardown(the_last_node_of_the_ring_uses_its_own_clock, stop),
         cmocka_unit_test_teardown(all_restart_and_half_are_wrong, stop),
         cmocka_unit_test_teardown(a_clock_jumps_during_a_partition, stop),
     };
