@@ -36,11 +36,12 @@ static int require_absent(struct cli *cli, const char *path)
 static int go_to_last_complete(struct cli *cli, const char *path,
                                struct snapshots_report **ret_report)
 {
-    const struct snapshot_info *snapshot;
+    struct undelete_choice choice;
     const struct snapshots_report *report = *ret_report = snapshots_fetch(&cli->client);
     if (report == NULL)
         return cli->client.exit_status;
-    int status = undelete_choose_snapshot(&cli->client, report, path, &snapshot);
+    int status = undelete_choose_snapshot(&cli->client, report, path, &choice);
+    const struct snapshot_info *snapshot = choice.snapshot;
     if (status == EXIT_DONE && snapshot == NULL) {
         report_path(path, "not found in any snapshot; for backups, see toystore-backup(7)");
         status = EXIT_NO;
@@ -48,6 +49,10 @@ static int go_to_last_complete(struct cli *cli, const char *path,
         status = cli->client.exit_status;
     } else if (status == EXIT_DONE) {
         fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path), snapshot->time);
+        if (choice.fuller != NULL)
+            client_say("%s: the snapshot before has more files; if the deletion had already begun, "
+                       "rename the restored tree, and repeat the command with --at %s",
+                       quote_name(path), choice.fuller->time);
     }
     return status;
 }

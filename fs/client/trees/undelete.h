@@ -5,10 +5,17 @@
 #include "client/client.h"
 #include "wire/reports.h"
 
-/* Finds the newest snapshot in `report`, from snapshots_fetch(), that has all of `path`. Sets *ret
- * to it, or to NULL if none has the path. Returns an exit status. */
+struct undelete_choice {
+    const struct snapshot_info *snapshot; /* NULL if none has the path */
+    /* The snapshot before it, if that has more names, but is too old to be sure that the same
+     * deletion removed them. Otherwise NULL. */
+    const struct snapshot_info *fuller;
+};
+
+/* Finds the newest snapshot in `report`, from snapshots_fetch(), that has all of `path`. Returns an
+ * exit status. */
 int undelete_choose_snapshot(struct store_client *client, const struct snapshots_report *report,
-                             const char *path, const struct snapshot_info **ret);
+                             const char *path, struct undelete_choice *ret);
 
 struct undeletion {
     const char *path; /* clean */

@@ -2,7 +2,8 @@
  *
  * rm -rf does not delete a large tree at once, so the newest snapshot may have only a part of it.
  * That is assumed if, since the snapshot shortly before, names have disappeared and none has
- * appeared. A snapshot that `toystore rm -r` has taken for the tree needs no such guess. */
+ * appeared. If the snapshot before is much older, as after the schedule has thinned them out, the
+ * user must decide. A snapshot that `toystore rm -r` has taken for the tree needs no such guess. */
 #include "client/trees/undelete.h"
 
 #include "client/snapshot_settings.h"
@@ -105,23 +106,32 @@ static bool is_undo_of(const struct history_settings *settings,
 }
 
 int undelete_choose_snapshot(struct store_client *client, const struct snapshots_report *report,
-                             const char *path, const struct snapshot_info **ret)
+                             const char *path, struct undelete_choice *ret)
 {
     struct stored_settings *stored = settings_fetch(client);
     int status = stored != NULL ? EXIT_DONE : client->exit_status;
-    *ret = NULL;
-    for (size_t i = report->moments.count; i-- > 0 && status == EXIT_DONE;) {
-        const struct snapshot_info *snapshot = &report->moments.items[i];
-        bool is_better = false;
-        if (*ret == NULL)
-            status = has_path(client->remote, snapshot, path, &is_better);
-        else if (snapshot->us + DELETION_MINUTES * report->minute_us >= (*ret)->us &&
-                 !is_undo_of(&stored->settings, *ret, path))
-            status = has_more_names(client->remote, snapshot, *ret, path, &is_better);
-        if (is_better)
-            *ret = snapshot;
-        else if (*ret != NULL)
+    size_t i = report->moments.count;
+    *ret = (struct undelete_choice){0};
+    while (status == EXIT_DONE && ret->snapshot == NULL && i > 0) {
+        const struct snapshot_info *snapshot = &report->moments.items[--i];
+        bool is_there = false;
+        status = has_path(client->remote, snapshot, path, &is_there);
+        if (is_there)
+            ret->snapshot = snapshot;
+    }
+    while (status == EXIT_DONE && i > 0 && !is_undo_of(&stored->settings, ret->snapshot, path)) {
+        const struct snapshot_info *older = &report->moments.items[--i];
+        bool has_more = false;
+        int compared = has_more_names(client->remote, older, ret->snapshot, path, &has_more);
+        if (older->us + DELETION_MINUTES * report->minute_us < ret->snapshot->us) {
+            /* It cannot change the choice, so a failure to read it is only printed. */
+            ret->fuller = has_more ? older : NULL;
             break;
+        }
+        status = compared;
+        if (!has_more)
+            break;
+        ret->snapshot = older;
     }
     free(stored);
     return status;

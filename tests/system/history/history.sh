@@ -7,8 +7,8 @@ minute_s=590
 echo 0 >"$work/clock"
 export FAULTS_CLOCK=$work/clock LD_PRELOAD=$BUILD/tests/system/libfaults.so ASAN_OPTIONS=verify_asan_link_order=0
 # Steps to 100 s after the next full minute, when that minute is due to be sealed.
-next_minute() {
-    echo $(($(cat "$work/clock") + minute_s - $(date +%s) % minute_s + 100)) >"$work/clock.new"
+next_minute() { # [MINUTES]: steps so many minutes instead of one
+    echo $(($(cat "$work/clock") + ${1:-1} * minute_s - $(date +%s) % minute_s + 100)) >"$work/clock.new"
     mv "$work/clock.new" "$work/clock"
 }
 next_minute
@@ -30,10 +30,10 @@ newest() { ts 1 history | awk 'END { print $1 }'; }
 passed() { [[ "$(newest)" > "$1" ]]; }
 now() { date -u +%Y-%m-%dT%H.%M.%S; }
 # The first moment behind what was done just now, once it can be read.
-moment() {
+moment() { # [MINUTES later]
     local done_at
     done_at=$(now)
-    next_minute
+    next_minute "$@"
     wait_for 30 passed "$done_at" >&2 || die "no moment comes behind $done_at"
     ts 1 history | awk -v after="$done_at" '$1 > after { print $1; exit }'
 }
@@ -108,7 +108,8 @@ counts=$(for then in $(ts 1 history | awk '{ print $1 }'); do
     ts 1 ls --at "$then" docs/many 2>/dev/null | wc -l
 done | xargs)
 [[ " $counts" =~ " 40 10 0"$ ]] || die "no moment has ten of docs/many after one with all: $counts"
-ts 1 undelete docs/many || fail "docs/many does not come back"
+ts 1 undelete docs/many 2>"$work/said" || fail "docs/many does not come back"
+grep -q -e --at "$work/said" && fail "undelete doubts a whole tree: $(cat "$work/said")"
 count() { ls "$top/docs/many" 2>/dev/null | wc -l; }
 has() { [ "$(count)" = "$1" ]; }
 wait_for 10 has 40 || fail "of docs/many came back: $(ls -m "$top/docs/many")"
@@ -119,6 +120,16 @@ done
 ts 1 undelete --at "$then" docs/many || fail "docs/many does not come back as it was at $then"
 wait_for 10 has 10 || fail "docs/many is not as it was at $then"
 ts 1 undelete --at "$then" docs/never && fail "what never was comes back"
+
+# Across a long gap, the missing names may have been deleted on purpose. undelete then names the fuller snapshot.
+mkdir "$top/docs/slow" && touch "$top/docs/slow/"{1..40}
+whole=$(moment)
+rm "$top/docs/slow/"{1..30}
+moment 7 >/dev/null
+rm -r "$top/docs/slow"
+ts 1 undelete docs/slow 2>"$work/said" || fail "docs/slow does not come back"
+[ "$(ts 1 ls docs/slow | wc -l)" = 10 ] || fail "docs/slow is not from the newest snapshot: $(cat "$work/said")"
+grep -q -e "--at $whole\$" "$work/said" || fail "undelete does not name the snapshot $whole: $(cat "$work/said")"
 
 # What nobody should have seen is taken out of all of it.
 echo "a secret" >"$top/docs/key"

@@ -51,8 +51,8 @@ last=$((rounds - 1))
 rm -r "$work/b/tree" || fail "the tree cannot be removed"
 check_moment $last b
 
-# Soon: the moments around the deletion are thinned out as they age.
-ts 3 undelete tree || fail "the tree does not come back"
+# Which moments of the deletion are left depends on the machine's speed. history.sh tests the choice among them.
+ts 3 undelete --at "round-$last" tree || fail "the tree does not come back"
 wait_for 10 test -d "$work/b/tree"
 python3 "$here/../lib/manifest.py" "$work/b/tree" "$work/$last.manifest" || fail "it is not as it was"
 for ((round = 0; round < last; round++)); do
