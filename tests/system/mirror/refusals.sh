@@ -87,7 +87,9 @@ rm -r "$work/near/docs" && mv "$work/near/away" "$work/near/docs"
 # ---- local changes: a symbolic link that leads out of the directory is not followed ----
 mkdir "$work/far/outside" "$work/near/docs/sub"
 says 0 "" mirror
-rmdir "$work/far/docs/sub" && ln -s ../outside "$work/far/docs/sub"
+rmdir "$work/far/docs/sub"
+# The mount may still enforce the quota that was removed above.
+wait_for 30 ln -s ../outside "$work/far/docs/sub" || die "the link cannot be made"
 chmod 600 "$work/far/docs/a"
 rm "$work/far/docs/large"
 near put docs/sub/file four
