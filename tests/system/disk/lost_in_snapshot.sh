@@ -20,9 +20,12 @@ kill -CONT "${pid_of[1]}"
 
 said=$(ts 1 repair 2>&1) && fail "repair exits with 0"
 grep -q "toystore losses" <<<"$said" || fail "repair does not mention the loss: $said"
+# A node that finds the loss after the other has shared it only refers to that report.
+report="error: data lost: dir/old: .*only snapshots"
 for i in 1 2; do
-    wait_for 60 grep -q "error: data lost: dir/old: .*only snapshots" "$work/n$i.log" || fail "no log line at node $i"
+    wait_for 60 grep -q -e "$report" -e "/old too; its loss was reported before" "$work/n$i.log" || fail "no log line at node $i"
 done
+grep -q "$report" "$work"/n[12].log || fail "no node logs the loss"
 is_delivered() { ! ts 1 status 2>&1 | grep "has yet to record"; }
 wait_for 30 is_delivered || fail "the loss is not delivered"
 [ "$(ts 2 losses 2>/dev/null | grep -c '^    dir/old$')" = 1 ] || fail "not listed once: $(ts 2 losses)"
