@@ -32,6 +32,19 @@ static int require_absent(struct cli *cli, const char *path)
     return error == -ENOENT ? EXIT_DONE : error == 0 ? EXIT_NO : client_exit_of_errno(error);
 }
 
+static void explain_choice(const char *path, const struct undelete_choice *choice)
+{
+    fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path), choice->snapshot->time);
+    if (choice->newest != choice->snapshot)
+        client_say("%s: the snapshot of %s has only a part of the files, but may have newer "
+                   "versions of them",
+                   quote_name(path), choice->newest->time);
+    if (choice->fuller != NULL)
+        client_say("%s: an earlier snapshot has files that this one lacks; if you need them, "
+                   "rename the restored tree, and repeat the command with --at %s",
+                   quote_name(path), choice->fuller->time);
+}
+
 /* Switches to the newest snapshot that has all of `path`. The caller always frees *ret_report. */
 static int go_to_last_complete(struct cli *cli, const char *path,
                                struct snapshots_report **ret_report)
@@ -48,11 +61,7 @@ static int go_to_last_complete(struct cli *cli, const char *path,
     } else if (status == EXIT_DONE && !snapshot_hold_and_switch(&cli->client, snapshot->us)) {
         status = cli->client.exit_status;
     } else if (status == EXIT_DONE) {
-        fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path), snapshot->time);
-        if (choice.fuller != NULL)
-            client_say("%s: the snapshot before has more files; if the deletion had already begun, "
-                       "rename the restored tree, and repeat the command with --at %s",
-                       quote_name(path), choice.fuller->time);
+        explain_choice(path, &choice);
     }
     return status;
 }

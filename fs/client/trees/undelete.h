@@ -7,8 +7,8 @@
 
 struct undelete_choice {
     const struct snapshot_info *snapshot; /* NULL if none has the path */
-    /* The snapshot before it, if that has more names, but is too old to be sure that the same
-     * deletion removed them. Otherwise NULL. */
+    const struct snapshot_info *newest;   /* with the path; unless chosen, it has only a part */
+    /* NULL, or an earlier one with further names. They may have been deleted on purpose. */
     const struct snapshot_info *fuller;
 };
 

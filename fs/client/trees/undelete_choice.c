@@ -2,8 +2,8 @@
  *
  * rm -rf does not delete a large tree at once, so the newest snapshot may have only a part of it.
  * That is assumed if, since the snapshot shortly before, names have disappeared and none has
- * appeared. If the snapshot before is much older, as after the schedule has thinned them out, the
- * user must decide. A snapshot that `toystore rm -r` has taken for the tree needs no such guess. */
+ * appeared. If names have disappeared in any other way, the user is told, and decides. A snapshot
+ * that `toystore rm -r` has taken for the tree needs no such guess. */
 #include "client/trees/undelete.h"
 
 #include "client/snapshot_settings.h"
@@ -69,27 +69,34 @@ static int side_close(struct side *side, const char *path, int status)
     return status;
 }
 
-/* Sets *ret to whether `older` has all names that `newer` has below `path`, and more. A name that
- * `newer` cannot read is not taken for a deleted one. Returns an exit status. */
-static int has_more_names(struct remote *remote, const struct snapshot_info *older,
-                          const struct snapshot_info *newer, const char *path, bool *ret)
+struct name_changes {
+    bool has_lost, has_added;
+};
+
+/* Compares the names below `path`. A name that `newer` cannot read is not taken for a lost one.
+ * Returns an exit status. */
+static int compare_names(struct remote *remote, const struct snapshot_info *older,
+                         const struct snapshot_info *newer, const char *path,
+                         struct name_changes *ret)
 {
-    struct side whole = {0}, part = {0};
-    bool has_more = false;
-    side_open(&whole, remote, older, path);
-    side_open(&part, remote, newer, path);
-    while (whole.step != NULL && part.step != NULL) {
-        int order = path_compare(whole.step->path, part.step->path);
-        if (order > 0 || (order == 0 && whole.step->event != part.step->event))
-            break;
-        has_more |= order < 0;
-        side_advance(&whole);
-        if (order == 0)
-            side_advance(&part);
+    struct side before = {0}, after = {0};
+    *ret = (struct name_changes){0};
+    side_open(&before, remote, older, path);
+    side_open(&after, remote, newer, path);
+    while (before.step != NULL && after.step != NULL && !(ret->has_lost && ret->has_added)) {
+        int order = path_compare(before.step->path, after.step->path);
+        bool is_replaced = order == 0 && before.step->event != after.step->event;
+        ret->has_lost |= order < 0 || is_replaced;
+        ret->has_added |= order > 0 || is_replaced;
+        if (order <= 0)
+            side_advance(&before);
+        if (order >= 0)
+            side_advance(&after);
     }
-    *ret = part.step == NULL && part.unreadable == 0 && (has_more || whole.step != NULL) &&
-           !store_io_failed(&whole.io);
-    int status = side_close(&part, path, side_close(&whole, path, EXIT_DONE));
+    ret->has_added |= after.step != NULL;
+    ret->has_lost = (ret->has_lost || before.step != NULL) && after.unreadable == 0 &&
+                    !store_io_failed(&before.io) && !store_io_failed(&after.io);
+    int status = side_close(&after, path, side_close(&before, path, EXIT_DONE));
     return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
 }
 
@@ -105,6 +112,30 @@ static bool is_undo_of(const struct history_settings *settings,
     return found != NULL && above.size > 0;
 }
 
+static bool is_shortly_before(const struct snapshots_report *report,
+                              const struct snapshot_info *older, const struct snapshot_info *newer)
+{
+    return older->us + DELETION_MINUTES * report->minute_us >= newer->us;
+}
+
+/* Returns a snapshot with names that `chosen` lacks, or NULL. Each comparison walks the tree, so
+ * only one snapshot is tried: the oldest with the path, back to the first that is not shortly
+ * before. That cannot change the choice, so failures are only printed. */
+static const struct snapshot_info *find_fuller(struct remote *remote,
+                                               const struct snapshots_report *report,
+                                               const struct snapshot_info *chosen, const char *path)
+{
+    const struct snapshot_info *older = chosen;
+    bool is_there = true;
+    while (older > report->moments.items && is_shortly_before(report, older, chosen) &&
+           has_path(remote, older - 1, path, &is_there) == EXIT_DONE && is_there)
+        older--;
+    struct name_changes changes = {0};
+    if (older != chosen)
+        compare_names(remote, older, chosen, path, &changes);
+    return changes.has_lost ? older : NULL;
+}
+
 int undelete_choose_snapshot(struct store_client *client, const struct snapshots_report *report,
                              const char *path, struct undelete_choice *ret)
 {
@@ -112,26 +143,26 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
     int status = stored != NULL ? EXIT_DONE : client->exit_status;
     size_t i = report->moments.count;
     *ret = (struct undelete_choice){0};
-    while (status == EXIT_DONE && ret->snapshot == NULL && i > 0) {
+    while (status == EXIT_DONE && ret->newest == NULL && i > 0) {
         const struct snapshot_info *snapshot = &report->moments.items[--i];
         bool is_there = false;
         status = has_path(client->remote, snapshot, path, &is_there);
         if (is_there)
-            ret->snapshot = snapshot;
+            ret->newest = ret->snapshot = snapshot;
     }
     while (status == EXIT_DONE && i > 0 && !is_undo_of(&stored->settings, ret->snapshot, path)) {
         const struct snapshot_info *older = &report->moments.items[--i];
-        bool has_more = false;
-        int compared = has_more_names(client->remote, older, ret->snapshot, path, &has_more);
-        if (older->us + DELETION_MINUTES * report->minute_us < ret->snapshot->us) {
-            /* It cannot change the choice, so a failure to read it is only printed. */
-            ret->fuller = has_more ? older : NULL;
-            break;
+        struct name_changes changes = {0};
+        if (is_shortly_before(report, older, ret->snapshot))
+            status = compare_names(client->remote, older, ret->snapshot, path, &changes);
+        if (changes.has_lost && !changes.has_added) {
+            ret->snapshot = older;
+            continue;
         }
-        status = compared;
-        if (!has_more)
-            break;
-        ret->snapshot = older;
+        if (status == EXIT_DONE)
+            ret->fuller =
+                changes.has_lost ? older : find_fuller(client->remote, report, ret->snapshot, path);
+        break;
     }
     free(stored);
     return status;

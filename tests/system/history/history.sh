@@ -109,6 +109,7 @@ counts=$(for then in $(ts 1 history | awk '{ print $1 }'); do
 done | xargs)
 [[ " $counts" =~ " 40 10 0"$ ]] || die "no moment has ten of docs/many after one with all: $counts"
 ts 1 undelete docs/many 2>"$work/said" || fail "docs/many does not come back"
+grep -q "may have newer versions" "$work/said" || fail "undelete does not say that it went back: $(cat "$work/said")"
 grep -q -e --at "$work/said" && fail "undelete doubts a whole tree: $(cat "$work/said")"
 count() { ls "$top/docs/many" 2>/dev/null | wc -l; }
 has() { [ "$(count)" = "$1" ]; }
@@ -121,15 +122,21 @@ ts 1 undelete --at "$then" docs/many || fail "docs/many does not come back as it
 wait_for 10 has 10 || fail "docs/many is not as it was at $then"
 ts 1 undelete --at "$then" docs/never && fail "what never was comes back"
 
-# Across a long gap, the missing names may have been deleted on purpose. undelete then names the fuller snapshot.
-mkdir "$top/docs/slow" && touch "$top/docs/slow/"{1..40}
-whole=$(moment)
-rm "$top/docs/slow/"{1..30}
-moment 7 >/dev/null
-rm -r "$top/docs/slow"
-ts 1 undelete docs/slow 2>"$work/said" || fail "docs/slow does not come back"
-[ "$(ts 1 ls docs/slow | wc -l)" = 10 ] || fail "docs/slow is not from the newest snapshot: $(cat "$work/said")"
-grep -q -e "--at $whole\$" "$work/said" || fail "undelete does not name the snapshot $whole: $(cat "$work/said")"
+# After a long gap, a pause or an addition, the missing names may have been deleted on purpose. undelete then
+# restores the newest snapshot, and names the fuller one.
+gap() { moment 7; }
+pause() { moment && moment; }
+addition() { mv "$top/docs/addition/4" "$top/docs/addition/0" && moment; }
+for event in gap pause addition; do
+    mkdir "$top/docs/$event" && touch "$top/docs/$event/"{1..4}
+    whole=$(moment)
+    rm "$top/docs/$event/"{1..3}
+    $event >/dev/null
+    rm -r "$top/docs/$event"
+    ts 1 undelete "docs/$event" 2>"$work/said" || fail "docs/$event does not come back"
+    [ "$(ts 1 ls "docs/$event" | wc -l)" = 1 ] || fail "docs/$event is not from the newest snapshot: $(cat "$work/said")"
+    grep -q -e "--at $whole\$" "$work/said" || fail "undelete does not name the snapshot $whole: $(cat "$work/said")"
+done
 
 # What nobody should have seen is taken out of all of it.
 echo "a secret" >"$top/docs/key"
