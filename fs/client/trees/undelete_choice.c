@@ -95,7 +95,7 @@ static int compare_names(struct remote *remote, const struct snapshot_info *olde
     }
     ret->has_added |= after.step != NULL;
     ret->has_lost = (ret->has_lost || before.step != NULL) && after.unreadable == 0 &&
-                    !store_io_failed(&before.io) && !store_io_failed(&after.io);
+                    !store_io_failed(&before.io);
     int status = side_close(&after, path, side_close(&before, path, EXIT_DONE));
     return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
 }
