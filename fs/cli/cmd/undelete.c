@@ -43,6 +43,10 @@ static void explain_choice(const char *path, const struct undelete_choice *choic
         client_say("%s: an earlier snapshot has files that this one lacks; if you need them, "
                    "rename the restored tree, and repeat the command with --at %s",
                    quote_name(path), choice->fuller->time);
+    if (choice->unchecked != NULL)
+        client_say("%s: cannot check whether the snapshot of %s has further files, because a read "
+                   "failed; see toystore status, then compare with toystore diff",
+                   quote_name(path), choice->unchecked->time);
 }
 
 /* Switches to the newest snapshot that has all of `path`. The caller always frees *ret_report. */

@@ -10,6 +10,8 @@ struct undelete_choice {
     const struct snapshot_info *newest;   /* with the path; unless chosen, it has only a part */
     /* NULL, or an earlier one with further names. They may have been deleted on purpose. */
     const struct snapshot_info *fuller;
+    /* NULL, or an earlier one that could not be compared, and so may have further names. */
+    const struct snapshot_info *unchecked;
 };
 
 /* Finds the newest snapshot in `report`, from snapshots_fetch(), that has all of `path`. Returns an

@@ -1,9 +1,11 @@
-/* undelete_choose_snapshot().
+/* undelete_choose_snapshot(): selects the snapshot from which undelete restores a path.
  *
- * rm -rf does not delete a large tree at once, so the newest snapshot may have only a part of it.
- * That is assumed if, since the snapshot shortly before, names have disappeared and none has
- * appeared. If names have disappeared in any other way, the user is told, and decides. A snapshot
- * that `toystore rm -r` has taken for the tree needs no such guess. */
+ * rm -rf does not delete a large tree atomically, so the newest snapshot may have only a part of
+ * the tree. The function therefore compares a snapshot with the one shortly before it, and selects
+ * the older snapshot if the newer one lacks names and has no new ones. If names are missing in any
+ * other case, or if a comparison fails, the selection stays, and the function returns the older
+ * snapshot for a warning. A snapshot that `toystore rm -r` has taken for the tree is complete, and
+ * needs no comparison. */
 #include "client/trees/undelete.h"
 
 #include "client/snapshot_settings.h"
@@ -15,6 +17,11 @@
 /* A snapshot this many minutes older than another one may show the start of the same deletion. */
 enum { DELETION_MINUTES = 5 };
 
+static bool proves_absence(int error)
+{
+    return error == -ENOENT || error == -ENOTDIR;
+}
+
 /* Returns an exit status. An error must not pass for "not in this snapshot", which would select an
  * older one. A snapshot that has just expired has nothing. */
 static int has_path(struct remote *remote, const struct snapshot_info *snapshot, const char *path,
@@ -25,8 +32,7 @@ static int has_path(struct remote *remote, const struct snapshot_info *snapshot,
     store_io_open_at(&io, remote, snapshot->us);
     vfs_stat(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     int error = store_io_wait(&io, &reply);
-    bool is_known =
-        error == 0 || error == -ENOENT || error == -ENOTDIR || io.state == STORE_IO_EXPIRED;
+    bool is_known = error == 0 || proves_absence(error) || io.state == STORE_IO_EXPIRED;
     if (!is_known)
         report_path(path, reply.why);
     *ret = error == 0;
@@ -46,7 +52,8 @@ static void side_advance(struct side *side)
 {
     do {
         side->step = walk_next(&side->walk);
-        side->unreadable += side->step != NULL && side->step->failure != NULL;
+        const struct reply *failure = side->step != NULL ? side->step->failure : NULL;
+        side->unreadable += failure != NULL && !proves_absence(failure->error);
     } while (side->step != NULL && side->step->event != WALK_FILE &&
              side->step->event != WALK_ENTER);
 }
@@ -71,6 +78,7 @@ static int side_close(struct side *side, const char *path, int status)
 
 struct name_changes {
     bool has_lost, has_added;
+    bool is_incomplete; /* some names could not be read, so more may have been lost */
 };
 
 /* Compares the names below `path`. A name that `newer` cannot read is not taken for a lost one.
@@ -96,8 +104,13 @@ static int compare_names(struct remote *remote, const struct snapshot_info *olde
     ret->has_added |= after.step != NULL;
     ret->has_lost = (ret->has_lost || before.step != NULL) && after.unreadable == 0 &&
                     !store_io_failed(&before.io);
+    bool has_expired = before.io.state == STORE_IO_EXPIRED; /* and so has nothing to restore */
     int status = side_close(&after, path, side_close(&before, path, EXIT_DONE));
-    return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
+    if (status == EXIT_DONE && spill_has_failed())
+        status = EXIT_NO;
+    ret->is_incomplete =
+        status != EXIT_DONE || (before.unreadable + after.unreadable > 0 && !has_expired);
+    return status;
 }
 
 static bool is_undo_of(const struct history_settings *settings,
@@ -118,22 +131,34 @@ static bool is_shortly_before(const struct snapshots_report *report,
     return older->us + DELETION_MINUTES * report->minute_us >= newer->us;
 }
 
-/* Returns a snapshot with names that `chosen` lacks, or NULL. Each comparison walks the tree, so
- * only one snapshot is tried: the oldest with the path, back to the first that is not shortly
- * before. That cannot change the choice, so failures are only printed. */
-static const struct snapshot_info *find_fuller(struct remote *remote,
-                                               const struct snapshots_report *report,
-                                               const struct snapshot_info *chosen, const char *path)
+static void note_changes(struct undelete_choice *choice, const struct snapshot_info *older,
+                         struct name_changes changes)
 {
-    const struct snapshot_info *older = chosen;
-    bool is_there = true;
-    while (older > report->moments.items && is_shortly_before(report, older, chosen) &&
-           has_path(remote, older - 1, path, &is_there) == EXIT_DONE && is_there)
+    if (changes.has_lost)
+        choice->fuller = older;
+    else if (changes.is_incomplete)
+        choice->unchecked = older;
+}
+
+/* Looks for an earlier snapshot with names that the chosen one lacks. Each comparison walks the
+ * tree, so only one snapshot is tried: the oldest with the path, back to the first that is not
+ * shortly before. The result cannot change the choice, so a failure only sets `unchecked`. */
+static void find_fuller(struct remote *remote, const struct snapshots_report *report,
+                        const char *path, struct undelete_choice *choice)
+{
+    const struct snapshot_info *older = choice->snapshot;
+    while (older > report->moments.items && is_shortly_before(report, older, choice->snapshot)) {
+        bool is_there = false;
+        if (has_path(remote, older - 1, path, &is_there) != EXIT_DONE)
+            choice->unchecked = older - 1;
+        if (!is_there)
+            break;
         older--;
+    }
     struct name_changes changes = {0};
-    if (older != chosen)
-        compare_names(remote, older, chosen, path, &changes);
-    return changes.has_lost ? older : NULL;
+    if (older != choice->snapshot)
+        compare_names(remote, older, choice->snapshot, path, &changes);
+    note_changes(choice, older, changes);
 }
 
 int undelete_choose_snapshot(struct store_client *client, const struct snapshots_report *report,
@@ -159,9 +184,9 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
             ret->snapshot = older;
             continue;
         }
-        if (status == EXIT_DONE)
-            ret->fuller =
-                changes.has_lost ? older : find_fuller(client->remote, report, ret->snapshot, path);
+        note_changes(ret, older, changes);
+        if (status == EXIT_DONE && ret->fuller == NULL)
+            find_fuller(client->remote, report, path, ret);
         break;
     }
     free(stored);
