@@ -22,7 +22,7 @@ static int require_absent(struct cli *cli, const char *path)
     int error = store_io_wait(&io, &reply);
     if (error == 0 && S_ISDIR(reply.attr.st_mode))
         report_path(path, "it is there: rename this directory first, or undelete single files in "
-                          "it; ls --at lists the old ones");
+                          "it; ls --at TIME lists the old ones");
     else if (error == 0)
         report_path(path, "it is there: rename it first, or read the old version with get --at");
     else if (error != -ENOENT)
@@ -37,12 +37,14 @@ static void explain_choice(const char *path, const struct undelete_choice *choic
     fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path), choice->snapshot->time);
     if (choice->newest != choice->snapshot)
         client_say("%s: the snapshot of %s has only a part of the files, but may have newer "
-                   "versions of them",
+                   "versions of them; see toystore diff",
                    quote_name(path), choice->newest->time);
-    if (choice->fuller != NULL)
+    bool has_two = choice->oldest_fuller != choice->newest_fuller;
+    if (choice->oldest_fuller != NULL)
         client_say("%s: an earlier snapshot has files that this one lacks; if you need them, "
-                   "rename the restored tree, and repeat the command with --at %s",
-                   quote_name(path), choice->fuller->time);
+                   "rename the restored tree, and repeat the command with --at %s%s%s",
+                   quote_name(path), choice->oldest_fuller->time, has_two ? " or --at " : "",
+                   has_two ? choice->newest_fuller->time : "");
     if (choice->unchecked != NULL)
         client_say("%s: cannot check whether the snapshot of %s has further files, because a read "
                    "failed; see toystore status, then compare with toystore diff",

@@ -8,8 +8,9 @@
 struct undelete_choice {
     const struct snapshot_info *snapshot; /* NULL if none has the path */
     const struct snapshot_info *newest;   /* with the path; unless chosen, it has only a part */
-    /* NULL, or an earlier one with further names. They may have been deleted on purpose. */
-    const struct snapshot_info *fuller;
+    /* Earlier ones with further names, which may have been deleted on purpose. Both are NULL if
+     * none was found, and they are equal if one was found. */
+    const struct snapshot_info *oldest_fuller, *newest_fuller;
     /* NULL, or an earlier one that could not be compared, and so may have further names. */
     const struct snapshot_info *unchecked;
 };

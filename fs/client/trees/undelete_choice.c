@@ -4,7 +4,7 @@
  * the tree. The function therefore compares a snapshot with the one shortly before it, and selects
  * the older snapshot if the newer one lacks names and has no new ones. If names are missing in any
  * other case, or if a comparison fails, the selection stays, and the function returns the older
- * snapshot for a warning. A snapshot that `toystore rm -r` has taken for the tree is complete, and
+ * snapshots for a warning. A snapshot that `toystore rm -r` has taken for the tree is complete, and
  * needs no comparison. */
 #include "client/trees/undelete.h"
 
@@ -131,13 +131,17 @@ static bool is_shortly_before(const struct snapshots_report *report,
     return older->us + DELETION_MINUTES * report->minute_us >= newer->us;
 }
 
+/* Records the comparison of `older` with the chosen snapshot. Call this for newer ones first. */
 static void note_changes(struct undelete_choice *choice, const struct snapshot_info *older,
                          struct name_changes changes)
 {
-    if (changes.has_lost)
-        choice->fuller = older;
-    else if (changes.is_incomplete)
+    if (changes.has_lost) {
+        choice->oldest_fuller = older;
+        if (choice->newest_fuller == NULL)
+            choice->newest_fuller = older;
+    } else if (changes.is_incomplete) {
         choice->unchecked = older;
+    }
 }
 
 /* Looks for an earlier snapshot with names that the chosen one lacks. Each comparison walks the
@@ -156,7 +160,7 @@ static void find_fuller(struct remote *remote, const struct snapshots_report *re
         older--;
     }
     struct name_changes changes = {0};
-    if (older != choice->snapshot)
+    if (older != choice->snapshot && older != choice->newest_fuller)
         compare_names(remote, older, choice->snapshot, path, &changes);
     note_changes(choice, older, changes);
 }
@@ -185,7 +189,7 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
             continue;
         }
         note_changes(ret, older, changes);
-        if (status == EXIT_DONE && ret->fuller == NULL)
+        if (status == EXIT_DONE)
             find_fuller(client->remote, report, path, ret);
         break;
     }

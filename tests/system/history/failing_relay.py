@@ -12,7 +12,7 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'lib'))
-from register_load import pack, unpack
+from register_load import pack, unpack  # noqa: E402
 
 PORT = 3001
 REQUEST_TYPES = {'get': 11, 'list': 12}  # TOYSTORE_GET_AT and TOYSTORE_LIST_AT

@@ -138,6 +138,17 @@ for event in gap pause addition; do
     grep -q -e "--at $whole\$" "$work/said" || fail "undelete does not name the snapshot $whole: $(cat "$work/said")"
 done
 
+# If the deletion began before the previous snapshot, undelete also names the snapshot before that beginning.
+mkdir "$top/docs/steps" && touch "$top/docs/steps/"{1..4}
+whole=$(moment)
+rm "$top/docs/steps/1"
+part=$(moment)
+mv "$top/docs/steps/2" "$top/docs/steps/0"
+moment >/dev/null
+rm -r "$top/docs/steps"
+ts 1 undelete docs/steps 2>"$work/said" || fail "docs/steps does not come back"
+grep -q -e "--at $whole or --at $part\$" "$work/said" || fail "undelete does not name $whole and $part: $(cat "$work/said")"
+
 # What nobody should have seen is taken out of all of it.
 echo "a secret" >"$top/docs/key"
 cp "$top/docs/large" "$top/docs/film"
