@@ -9,6 +9,7 @@
 #include "client/file_version.h"
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
+#include "cli/cmd/forget_staged.h"
 #include "cli/cmd/forget_versions.h"
 #include "fs/core/store/report_decode.h"
 
@@ -39,6 +40,7 @@ struct forget {
         deleted[2 * (SNAPSHOTS_MAX + 1)]; /* a version of each deleted file with a record */
     size_t deleted_count;
     struct key_versions versions;
+    struct staged_versions staged;
 };
 
 static void wait_for_mounts(unsigned ms)
@@ -203,6 +205,8 @@ static bool collect(struct cli *cli, struct forget *forget)
             known = collect_at(cli, forget, stored, path, forget->times_us[i]);
         free(path);
     }
+    for (size_t i = 0; known && i < forget->time_count; i++)
+        staged_versions_collect(cli, &forget->staged, cli->argv[1], forget->times_us[i]);
     add_deleted_versions(forget);
     forget->too_many = forget->too_many || forget->versions.origin_count > SNAPSHOT_FORGOTTEN_MAX;
     for (size_t i = 0; known && i < forget->versions.origin_count; i++)
@@ -394,6 +398,10 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return status;
     if (!forget->has_old_version)
         return say_no_old_version(cli, forget, true);
+    if (staged_versions_may_exist(&forget->staged)) {
+        client_say("the old versions that the snapshots list at this path are erased");
+        return EXIT_NO;
+    }
     client_say("the old versions are erased from all snapshots and disks%s",
                forget->stays
                    ? "; if the file still exists under any name, its current contents stay"
@@ -415,6 +423,8 @@ int run_forget(struct cli *cli)
     struct forget *forget = base_alloc(sizeof *forget);
     waiting_for("the list of the file's old versions");
     int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->client.exit_status;
+    staged_versions_report(&forget->staged, cli->argv[1]);
+    staged_versions_free(&forget->staged);
     key_versions_free(&forget->versions);
     free(forget);
     return status;

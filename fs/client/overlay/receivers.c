@@ -83,8 +83,11 @@ static void read_note(struct receivers *receivers, struct vfs_path note)
     if (note_name_parse(note.text, NOTE_SOURCE, &receiver)) {
         struct slice key = slice_of(&receiver, sizeof receiver);
         if (source_record_decode(read_head(receivers, note, room, &error), &record) &&
-            map_get(&receivers->paths, key) == NULL)
+            map_get(&receivers->paths, key) == NULL) {
             map_put(&receivers->paths, key, base_string(slice_str(record.directory)));
+            map_put(&receivers->staging_paths, key,
+                    path_join(record.directory, staging_name(record.mirror).text));
+        }
     } else if (note_name_parse(note.text, NOTE_JOURNAL, &receiver)) {
         bool valid = journal_decode_head(read_head(receivers, note, room, &error), &journal);
         if (error == -ENOENT)
@@ -124,6 +127,7 @@ void receivers_read(struct store_io *io, struct receivers *ret)
 void receivers_free(struct receivers *receivers)
 {
     map_free_with_values(&receivers->paths);
+    map_free_with_values(&receivers->staging_paths);
     free(receivers->applications);
     reply_clear(&receivers->outage);
 }

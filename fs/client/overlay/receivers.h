@@ -29,7 +29,8 @@ struct application {
 /* What one snapshot, or the present, says about receivers. */
 struct receivers {
     struct store_io *io;
-    struct map paths; /* hash -> the path of a receiver's directory, when it was last run */
+    struct map paths;         /* hash -> the path of a receiver's directory, when it was last run */
+    struct map staging_paths; /* hash -> the path of its staging directory, which may be missing */
     struct application *applications;
     size_t application_count;
     enum { NOTES_NONE, NOTES_READ, NOTES_UNREADABLE } notes;

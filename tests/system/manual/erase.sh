@@ -36,6 +36,9 @@ new_machine $receiver
 on $receiver "umask 077 && toystore secret > /etc/toystore/secret && systemctl start toystored" || die "cannot start $receiver"
 for site in $source $receiver; do
     wait_for 60 on "$site" toystore snapshot first || die "$site takes no snapshots"
+    # An automatic snapshot could fall into a write or a mirror's run. history/forget.sh and mirror/forget_staged.sh
+    # test what the erasure then says.
+    on "$site" toystore config retention none || die "$site keeps its automatic snapshots"
 done
 mapfile -t credentials < <(on $source toystore key add eraser)
 export "${credentials[@]:?}"

@@ -1,0 +1,30 @@
+/* The part of `toystore history --forget` for a path in the receiving directory of a mirror.
+ *
+ * The receiver assembles each new file in a staging directory, under a number instead of its name.
+ * A snapshot that is taken during a run keeps that file. If a later run replaces the file before
+ * another snapshot that is still kept lists it, no snapshot relates the file to its path. The
+ * command cannot erase such a file, so it reports the snapshots that may have one. */
+#ifndef TOYSTORE_CLI_CMD_FORGET_STAGED_H
+#define TOYSTORE_CLI_CMD_FORGET_STAGED_H
+
+#include "cli/cli.h"
+
+/* The snapshots that may have a staged version of a path. Starts zeroed. */
+struct staged_versions {
+    size_t snapshots;  /* with staged files of a mirror that receives the path */
+    char *directory;   /* the staging directory in the last of those, or NULL */
+    size_t unreadable; /* snapshots that could not be checked */
+};
+
+/* Checks the snapshot at `time_us`, and adds the result to `staged`. Prints nothing. */
+void staged_versions_collect(struct cli *cli, struct staged_versions *staged, const char *path,
+                             uint64_t time_us);
+static inline bool staged_versions_may_exist(const struct staged_versions *staged)
+{
+    return staged->snapshots + staged->unreadable > 0;
+}
+/* Prints where staged versions of `path` may remain, if anywhere, and how to erase them. */
+void staged_versions_report(const struct staged_versions *staged, const char *path);
+void staged_versions_free(struct staged_versions *staged);
+
+#endif

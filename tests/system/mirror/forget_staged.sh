@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# A snapshot that is taken during a run keeps the receiver's staged files under numbers. history --forget
+# cannot relate them to a path, so it must not report a complete erasure. Its remedy erases them.
+# shellcheck source=tests/system/mirror/sites.sh
+. "$(dirname "$0")/sites.sh"
+relay=$(realpath "$(dirname "$0")/relay.py")
+start_site 1 near
+start_site 2 far
+cd "$work" || die "no scratch directory"
+far config retention none || die "automatic snapshots stay on" # they could fall into any run
+mirror() { near mirror docs --state state -- "$@" toystore --node "$(host 2)" receive copy; }
+is_on_disk() { grep -rqaF -- "$(head -c 40 secret)" d2; }
+
+base64 -w 0 /dev/urandom | head -c 3000 >secret
+for name in a-secret other; do near put docs/$name harmless || die "put"; done
+far put elsewhere harmless || die "put"
+says 0 "" mirror
+
+# The run ends within the large file, after the small one has been staged.
+near put docs/a-secret <secret || die "put"
+head -c 30M /dev/urandom | near put docs/large || die "put"
+note_kill
+says 3 "" mirror python3 -B "$relay" victim=link bytes=25000000 --
+far snapshot during >/dev/null || die "no snapshot"
+staged=$(cd far/.toystore/at/during && grep -rlF -- "$(head -c 40 "$work/secret")" copy/.toystore-mirror-*) ||
+    die "the snapshot has no staged copy"
+
+says 0 "" mirror
+near rm docs/a-secret || die "rm"
+says 0 "" mirror
+says 1 "search ${staged%/*} in each snapshot" far history --forget copy/a-secret
+grep "erased from all" out && fail "forget reports a complete erasure"
+is_on_disk || die "the staged copy is not on the disk"
+
+far rm elsewhere || die "rm"
+says 0 "erased from all" far history --forget elsewhere
+says 0 "erased from all" far history --forget "$staged"
+is_on_disk && fail "the staged copy remains on the disk"
+
+far snapshot --release during || die "release"
+near rm docs/other || die "rm"
+far snapshot between >/dev/null || die "no snapshot"
+says 0 "" mirror
+says 0 "erased from all" far history --forget copy/other
