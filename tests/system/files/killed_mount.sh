@@ -21,6 +21,13 @@ swept() { # in all
     done
     [ $sum -ge "$1" ]
 }
+all_have_chunks() { # AT-LEAST
+    local i
+    for i in 1 2 3; do
+        [ "$(ts $i status --json | json_number chunks)" -ge "$1" ] || return 1
+    done
+}
+published=58 # chunks of 1 MiB, in two files
 head -c 30000000 /dev/urandom >"$work/one"
 head -c 40000000 /dev/urandom >"$work/two"
 cp "$work/one" "$work/a/kept" || fail "cp"
@@ -45,6 +52,8 @@ END
     pid_of[writer]=$writer
     wait_for 60 test -f "$work/half-$1" || die "nothing is written"
     wait_for 20 at_least $(($2 + 20)) || fail "the chunks are not there: $2, $(used) MiB"
+    # The space includes the database, so it does not prove that there are 20 chunks to sweep.
+    [ "$1" != a ] || wait_for 20 all_have_chunks $((published + 20)) || fail "too few chunks are stored"
     kill -9 "${pid_of[$1]}" "$writer"
     wait "${pid_of[$1]}" "$writer" 2>/dev/null
     unset "pid_of[$1]" "pid_of[writer]"
