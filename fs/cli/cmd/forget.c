@@ -205,8 +205,6 @@ static bool collect(struct cli *cli, struct forget *forget)
             known = collect_at(cli, forget, stored, path, forget->times_us[i]);
         free(path);
     }
-    for (size_t i = 0; known && i < forget->time_count; i++)
-        staged_versions_collect(cli, &forget->staged, cli->argv[1], forget->times_us[i]);
     add_deleted_versions(forget);
     forget->too_many = forget->too_many || forget->versions.origin_count > SNAPSHOT_FORGOTTEN_MAX;
     for (size_t i = 0; known && i < forget->versions.origin_count; i++)
@@ -359,6 +357,13 @@ static int say_no_old_version(struct cli *cli, const struct forget *forget, bool
     return EXIT_NO;
 }
 
+/* Call this after the erasure, which also removes the staged copies of the files that it knows. */
+static void find_staged(struct cli *cli, struct forget *forget)
+{
+    for (size_t i = 0; i < forget->time_count; i++)
+        staged_versions_collect(cli, &forget->staged, cli->argv[1], forget->times_us[i]);
+}
+
 static int forget_collected(struct cli *cli, struct forget *forget)
 {
     bool sealed = cluster_allows(&cli->client, PROTOCOL_SEALS);
@@ -371,8 +376,10 @@ static int forget_collected(struct cli *cli, struct forget *forget)
      * nothing is known of is more likely mistyped, and not worth a compaction. */
     bool known = forget->now.name_op.sequence != 0 || forget->history_is_off ||
                  forget->versions.has_versions;
-    if (!forget->has_old_version && (!sealed || !known))
+    if (!forget->has_old_version && (!sealed || !known)) {
+        find_staged(cli, forget);
         return say_no_old_version(cli, forget, false);
+    }
     if (sealed && (forget->deleted_count > 0 || has_deleted_versions))
         wait_for_mounts(RECLAIM_S * 1000);
     struct logged_change logged =
@@ -389,6 +396,8 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return EXIT_DONE;
     }
     status = erase(cli, forget);
+    if (status == EXIT_DONE)
+        find_staged(cli, forget);
     if (say_what_stays(cli, forget) && status == EXIT_DONE) {
         if (has_deleted_versions)
             client_say("only the deleted versions are erased from all snapshots and disks");

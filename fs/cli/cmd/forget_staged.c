@@ -49,12 +49,11 @@ void staged_versions_collect(struct cli *cli, struct staged_versions *staged, co
         int found = clean == NULL || stages(staging, clean) ? has_staged_entry(&io, staging) : 0;
         is_unreadable = is_unreadable || found < 0;
         if (found > 0) {
-            staged->snapshots++;
             free(staged->directory);
             staged->directory = base_string(slice_str(staging));
         }
     }
-    staged->unreadable += is_unreadable && io.state != STORE_IO_EXPIRED;
+    staged->is_unknown |= is_unreadable && io.state != STORE_IO_EXPIRED;
     receivers_free(&receivers);
     store_io_close(&io);
     free(clean);
@@ -62,15 +61,18 @@ void staged_versions_collect(struct cli *cli, struct staged_versions *staged, co
 
 void staged_versions_report(const struct staged_versions *staged, const char *path)
 {
-    if (staged->snapshots > 0) {
-        client_say("%s: old versions may remain under other names in snapshots (%zu) that were "
-                   "taken during a mirror's run",
-                   quote_name(path), staged->snapshots);
-        client_say("in a mount, search %s in each snapshot below .toystore/at, and forget the "
-                   "copies there; or release those snapshots, or let them expire",
-                   quote_name(staged->directory));
+    if (staged->directory != NULL) {
+        char *directory = base_string(slice_str(quote_name(staged->directory)));
+        client_say("%s: old versions may remain under other names in snapshots that were taken "
+                   "during a mirror's run",
+                   quote_name(path));
+        client_say("in a mount, search .toystore/at/*/%s for the file's contents, and forget each "
+                   "copy as %s/NAME; or release those snapshots, or let them expire, and then "
+                   "repeat this command",
+                   directory, directory);
+        free(directory);
     }
-    if (staged->unreadable > 0)
+    if (staged->is_unknown)
         client_say("%s: cannot check all snapshots for copies that a mirror has staged, because a "
                    "read failed; see toystore status",
                    quote_name(path));

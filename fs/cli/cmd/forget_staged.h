@@ -9,11 +9,10 @@
 
 #include "cli/cli.h"
 
-/* The snapshots that may have a staged version of a path. Starts zeroed. */
+/* Where the snapshots may have a staged version of a path. Starts zeroed. */
 struct staged_versions {
-    size_t snapshots;  /* with staged files of a mirror that receives the path */
-    char *directory;   /* the staging directory in the last of those, or NULL */
-    size_t unreadable; /* snapshots that could not be checked */
+    char *directory; /* a staging directory that has files in some snapshot, or NULL */
+    bool is_unknown; /* some snapshot could not be checked */
 };
 
 /* Checks the snapshot at `time_us`, and adds the result to `staged`. Prints nothing. */
@@ -21,7 +20,7 @@ void staged_versions_collect(struct cli *cli, struct staged_versions *staged, co
                              uint64_t time_us);
 static inline bool staged_versions_may_exist(const struct staged_versions *staged)
 {
-    return staged->snapshots + staged->unreadable > 0;
+    return staged->directory != NULL || staged->is_unknown;
 }
 /* Prints where staged versions of `path` may remain, if anywhere, and how to erase them. */
 void staged_versions_report(const struct staged_versions *staged, const char *path);

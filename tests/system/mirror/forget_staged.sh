@@ -12,7 +12,7 @@ mirror() { near mirror docs --state state -- "$@" toystore --node "$(host 2)" re
 is_on_disk() { grep -rqaF -- "$(head -c 40 secret)" d2; }
 
 base64 -w 0 /dev/urandom | head -c 3000 >secret
-for name in a-secret other; do near put docs/$name harmless || die "put"; done
+near put docs/a-secret harmless || die "put"
 far put elsewhere harmless || die "put"
 says 0 "" mirror
 
@@ -28,7 +28,7 @@ staged=$(cd far/.toystore/at/during && grep -rlF -- "$(head -c 40 "$work/secret"
 says 0 "" mirror
 near rm docs/a-secret || die "rm"
 says 0 "" mirror
-says 1 "search ${staged%/*} in each snapshot" far history --forget copy/a-secret
+says 1 "search .toystore/at/*/${staged%/*} for" far history --forget copy/a-secret
 grep "erased from all" out && fail "forget reports a complete erasure"
 is_on_disk || die "the staged copy is not on the disk"
 
@@ -37,8 +37,8 @@ says 0 "erased from all" far history --forget elsewhere
 says 0 "erased from all" far history --forget "$staged"
 is_on_disk && fail "the staged copy remains on the disk"
 
-far snapshot --release during || die "release"
-near rm docs/other || die "rm"
-far snapshot between >/dev/null || die "no snapshot"
+# The last staged file is the beginning of the large one. A snapshot lists that file, so its erasure is complete.
+far snapshot after >/dev/null || die "no snapshot"
+near rm docs/large || die "rm"
 says 0 "" mirror
-says 0 "erased from all" far history --forget copy/other
+says 0 "erased from all" far history --forget copy/large
