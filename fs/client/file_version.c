@@ -108,28 +108,44 @@ bool file_piece_exists(struct store_client *client, const struct file_version *v
     return known;
 }
 
-bool file_version_at(struct store_client *client, const char *path, uint64_t time_us,
-                     struct file_version *ret)
+bool file_key_at(struct store_client *client, const char *path, uint64_t time_us,
+                 struct lookup *ret)
 {
-    struct lookup lookup;
-    struct answer answer = {.status = TOYSTORE_NOT_FOUND};
-    *ret = (struct file_version){.state = VERSION_ABSENT};
     remote_be_at(client->remote, time_us);
-    bool found = lookup_run(client, LOOKUP_KEY, path, &lookup);
+    bool found = lookup_run(client, LOOKUP_KEY, path, ret);
     remote_be_at(client->remote, 0);
-    bool known = found ? get(client, client_key(lookup.key), time_us, &answer, ret)
-                       : lookup_is_absent(&lookup) || lookup.error == -ESTALE;
-    if (!found && lookup.error == -ESTALE)
-        ret->state = VERSION_EXPIRED;
-    if (!found && !known)
-        lookup_fail(client, path, &lookup);
-    lookup_free(&lookup);
+    bool known = found || lookup_is_absent(ret) || ret->error == -ESTALE;
+    if (!known)
+        lookup_fail(client, path, ret);
+    return known;
+}
+
+bool file_entry_at(struct store_client *client, const char *key, uint64_t time_us,
+                   struct file_version *ret)
+{
+    struct answer answer = {0};
+    *ret = (struct file_version){.state = VERSION_ABSENT};
+    if (!get(client, client_key(key), time_us, &answer, ret))
+        return false;
     ret->name_op = op_from_public(ret->state == VERSION_PRESENT ? answer.version.op : answer.op);
     ret->renamed = answer.has_tombstone_note;
-    if (!known || ret->state != VERSION_PRESENT)
-        return known;
+    if (ret->state != VERSION_PRESENT)
+        return true;
     struct op_id file = op_from_public(answer.version.attributes.file);
     ret->kind = answer.version.kind;
     ret->attributes = answer.version.attributes;
     return ret->kind != TOYSTORE_REFERENCE || file_record_at(client, &file, time_us, ret);
+}
+
+bool file_version_at(struct store_client *client, const char *path, uint64_t time_us,
+                     struct file_version *ret)
+{
+    struct lookup lookup;
+    bool known = file_key_at(client, path, time_us, &lookup);
+    *ret =
+        (struct file_version){.state = lookup.error == -ESTALE ? VERSION_EXPIRED : VERSION_ABSENT};
+    if (lookup.error == 0)
+        known = file_entry_at(client, lookup.key, time_us, ret);
+    lookup_free(&lookup);
+    return known;
 }

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "client/client.h"
+#include "client/lookup.h"
 #include "wire/types.h"
 
 struct file_version {
@@ -25,13 +26,20 @@ struct file_version {
     bool is_upload; /* that record is of an unfinished multipart upload */
 };
 
-/* These read the version of a path, or of a file's record, in the snapshot at `time_us` (0: the
- * present) into *ret. Each returns false if the answer is unknown, after printing the cause and
- * setting client->exit_status. The remote shows the present afterwards. */
+/* These read the version of a path, of the entry with a stored key, or of a file's record, in the
+ * snapshot at `time_us` (0: the present) into *ret. Each returns false if the answer is unknown,
+ * after printing the cause and setting client->exit_status. The remote shows the present
+ * afterwards. */
 bool file_version_at(struct store_client *client, const char *path, uint64_t time_us,
                      struct file_version *ret);
+bool file_entry_at(struct store_client *client, const char *key, uint64_t time_us,
+                   struct file_version *ret);
 bool file_record_at(struct store_client *client, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret);
+/* Likewise finds the stored key of a path. ret->error is also set if its directory or the snapshot
+ * does not exist. The caller frees *ret whatever the result. */
+bool file_key_at(struct store_client *client, const char *path, uint64_t time_us,
+                 struct lookup *ret);
 
 /* Sets *ret_exists to whether the store still has version->piece in the present. */
 bool file_piece_exists(struct store_client *client, const struct file_version *version,

@@ -9,6 +9,7 @@
 #include "client/file_version.h"
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
+#include "cli/cmd/forget_moved.h"
 #include "cli/cmd/forget_staged.h"
 #include "cli/cmd/forget_versions.h"
 #include "fs/core/store/report_decode.h"
@@ -41,6 +42,7 @@ struct forget {
     size_t deleted_count;
     struct key_versions versions;
     struct staged_versions staged;
+    struct moved_versions moved;
 };
 
 static void wait_for_mounts(unsigned ms)
@@ -357,11 +359,13 @@ static int say_no_old_version(struct cli *cli, const struct forget *forget, bool
     return EXIT_NO;
 }
 
-/* Call this after the erasure, which also removes the staged copies of the files that it knows. */
-static void find_staged(struct cli *cli, struct forget *forget)
+/* Call this after the erasure, which also removes the files that it knows from other paths. */
+static void find_remains(struct cli *cli, struct forget *forget)
 {
     for (size_t i = 0; i < forget->time_count; i++)
         staged_versions_collect(cli, &forget->staged, cli->argv[1], forget->times_us[i]);
+    forget->moved =
+        moved_versions_find(&cli->client, cli->argv[1], forget->times_us, forget->time_count);
 }
 
 static int forget_collected(struct cli *cli, struct forget *forget)
@@ -377,8 +381,12 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     bool known = forget->now.name_op.sequence != 0 || forget->history_is_off ||
                  forget->versions.has_versions;
     if (!forget->has_old_version && (!sealed || !known)) {
-        find_staged(cli, forget);
-        return say_no_old_version(cli, forget, false);
+        find_remains(cli, forget);
+        say_no_old_version(cli, forget, false);
+        if (sealed)
+            client_say("the databases were not compacted. If this path once had a file, put an "
+                       "empty one there, remove it, and repeat this command");
+        return EXIT_NO;
     }
     if (sealed && (forget->deleted_count > 0 || has_deleted_versions))
         wait_for_mounts(RECLAIM_S * 1000);
@@ -397,7 +405,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     }
     status = erase(cli, forget);
     if (status == EXIT_DONE)
-        find_staged(cli, forget);
+        find_remains(cli, forget);
     if (say_what_stays(cli, forget) && status == EXIT_DONE) {
         if (has_deleted_versions)
             client_say("only the deleted versions are erased from all snapshots and disks");
@@ -407,7 +415,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return status;
     if (!forget->has_old_version)
         return say_no_old_version(cli, forget, true);
-    if (staged_versions_may_exist(&forget->staged)) {
+    if (staged_versions_may_exist(&forget->staged) || moved_versions_may_exist(&forget->moved)) {
         client_say("the old versions that the snapshots list at this path are erased");
         return EXIT_NO;
     }
@@ -432,6 +440,7 @@ int run_forget(struct cli *cli)
     struct forget *forget = base_alloc(sizeof *forget);
     waiting_for("the list of the file's old versions");
     int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->client.exit_status;
+    moved_versions_report(&forget->moved, cli->argv[1]);
     staged_versions_report(&forget->staged, cli->argv[1]);
     staged_versions_free(&forget->staged);
     key_versions_free(&forget->versions);

@@ -1,0 +1,28 @@
+/* The part of `toystore history --forget` for a file whose directory has had another path.
+ *
+ * `toystore cp -r` builds a tree under a temporary name, `toystore rm -r` moves one into the trash,
+ * and users rename directories. A snapshot of such a time can have a file that no snapshot lists
+ * at the given path. Its stored key reveals it, because a key does not change when a directory
+ * moves. The file may never have had the given path, so the command reports it and does not erase
+ * it. */
+#ifndef TOYSTORE_CLI_CMD_FORGET_MOVED_H
+#define TOYSTORE_CLI_CMD_FORGET_MOVED_H
+
+#include "client/client.h"
+
+struct moved_versions {
+    uint64_t newest_us; /* the time of the newest snapshot with such a file, or 0 */
+    bool is_unknown;    /* a read has failed, and its cause was printed */
+};
+
+/* Searches the snapshots at `times_us`. Call this after the erasure. */
+struct moved_versions moved_versions_find(struct store_client *client, const char *path,
+                                          const uint64_t *times_us, size_t time_count);
+static inline bool moved_versions_may_exist(const struct moved_versions *moved)
+{
+    return moved->newest_us != 0 || moved->is_unknown;
+}
+/* Prints where versions of `path` may remain, if anywhere, and how to erase them. */
+void moved_versions_report(const struct moved_versions *moved, const char *path);
+
+#endif
