@@ -354,7 +354,7 @@ static int say_no_old_version(struct cli *cli, const struct forget *forget, bool
             ? "no snapshot has an old version, and the current contents are not erased; delete "
               "or replace the file first"
             : "no snapshot has a file at this path",
-        compacted ? " (the databases were compacted, so they hold no earlier contents)" : "");
+        compacted ? " (the databases were compacted)" : "");
     client_complain(cli->argv[1], why);
     return EXIT_NO;
 }
@@ -384,8 +384,9 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         find_remains(cli, forget);
         say_no_old_version(cli, forget, false);
         if (sealed)
-            client_say("the databases were not compacted. If this path once had a file, put an "
-                       "empty one there, remove it, and repeat this command");
+            client_say("the databases were not compacted. If a file at this path has yet to be "
+                       "erased, put an empty one there, remove it, and repeat this command; also "
+                       "forget its paths before any rename");
         return EXIT_NO;
     }
     if (sealed && (forget->deleted_count > 0 || has_deleted_versions))
@@ -404,7 +405,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return EXIT_DONE;
     }
     status = erase(cli, forget);
-    if (status == EXIT_DONE)
+    if (*remote_error(cli->client.remote) == '\0')
         find_remains(cli, forget);
     if (say_what_stays(cli, forget) && status == EXIT_DONE) {
         if (has_deleted_versions)
@@ -424,7 +425,8 @@ static int forget_collected(struct cli *cli, struct forget *forget)
                    ? "; if the file still exists under any name, its current contents stay"
                    : "");
     fputs("toystore: copies of the file, also those that share its data on disk (cp, undelete, S3 "
-          "copies), still have that data; delete and forget each of them too\n",
+          "copies), still have that data; delete and forget each of them too, and forget its paths "
+          "before any rename\n",
           stderr);
     /* Chunks are found through a file's id, which only a snapshot that lists the file reveals. */
     if (forget->time_count > 0)

@@ -81,7 +81,10 @@ replace renamed/file second
 says 0 "" snapshot after-rename
 replace renamed/file third
 says 0 "" snapshot last
+kill_node 3
 says 1 "its directory has another path" history --forget renamed/file
+start_node 3
+for i in 1 2 3; do wait_for 60 settled $i 3 || die "node 3 does not return"; done
 prints first get --at before-rename old/file
 forget old/file
 prints third get --at last renamed/file
