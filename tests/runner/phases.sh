@@ -74,8 +74,9 @@ run_tests() {
     cat "$log" >>"$results"
 }
 
-# run_system_tests TITLE SELECTION...: system tests wait more than they work, so two run per processor.
-run_system_tests() { MESON_TESTTHREADS=$((2 * $(nproc))) run_tests "$1" plain "${@:2}"; }
+# run_system_tests TITLE SELECTION...: system tests wait more than they work, so two run per processor,
+# or as many as the variable `per_processor` says.
+run_system_tests() { MESON_TESTTHREADS=$((${per_processor:-2} * $(nproc))) run_tests "$1" plain "${@:2}"; }
 
 # repeat_failed_system_tests: runs each system test that has failed once more, one at a time.
 repeat_failed_system_tests() {
