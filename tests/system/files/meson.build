@@ -11,7 +11,6 @@ files_tests = [
   'outage_told',
   'random_reads',
   'random_writes',
-  'removal_batches',
   'removal_killed',
   'same_size_and_time',
   'space_comes_back',
@@ -41,3 +40,8 @@ drop_pages = executable('drop_pages', 'drop_pages.c',
 test('drop_pages', bash, suite: 'system', timeout: 120,
      args: [files('drop_pages.sh')], env: {'DROP_PAGES': drop_pages.full_path(),
      'BUILD': meson.project_build_root()}, depends: drop_pages)
+
+# The cost per file grows if other tests slow the removal down: a batch of cleanups ends after 250 ms even if it is
+# not full, and the count includes background requests.
+test('removal_batches', bash, args: [files('removal_batches.sh')], suite: 'system', timeout: 300,
+     is_parallel: false, env: system_env)
