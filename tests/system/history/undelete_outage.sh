@@ -4,6 +4,7 @@
 # shellcheck source=tests/system/history/common.sh
 . "$(dirname "$0")/common.sh"
 start_cluster 3 --partitions 16
+says 0 "" config retention none # an automatic snapshot of a half tree would count as a pause
 
 snapshot() { toystore snapshot "$1" >/dev/null || die "no snapshot $1"; }
 snapshot_field() { # NAME FIELD
@@ -19,11 +20,9 @@ has_files() { # TREE COUNT
     count=$({ toystore ls "$1" && toystore ls "$1/sub"; } | grep -c '^[0-9]')
     [ "$count" = "$2" ] || fail "$1 has $count files instead of $2: $(cat "$work/said")"
 }
-# An automatic snapshot may have the same half of a tree. That counts as a pause, after which undelete only
-# names the snapshot with the whole tree.
-is_whole_or_named() {
+is_whole() {
     grep -q "cannot check" "$work/said" && fail "undelete cannot check $1: $(cat "$work/said")"
-    grep -q "has files that this one lacks" "$work/said" || has_files "$1" 4
+    has_files "$1" 4
 }
 
 # Node 3 is later rolled back to this state, in which it has neither the trees nor the snapshots.
@@ -60,11 +59,11 @@ done
 
 kill_node 3
 undelete 1 down
-is_whole_or_named down
+is_whole down
 
 rm -r "$work/d3"
 mv "$work/d3.old" "$work/d3"
 start_node 3
 wait_for 30 settled 3 3 || die "the rolled-back node does not start"
 undelete 3 outdated
-is_whole_or_named outdated
+is_whole outdated
