@@ -42,6 +42,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'progress.c',
   'quota_usage.c',
   'quotas.c',
+  'real_path.c',
   'remote.c',
   'remote_clock.c',
   'results.c',

@@ -25,7 +25,7 @@ enum {
     POLL_MS = 300,
     BURIAL_POLLS = 10, /* a file's record is deleted shortly after its last name */
     PURGES_MAX = 2,
-    POLLS_MAX = 2000
+    OBSTRUCTED_POLLS_MAX = 2000
 };
 
 struct forget {
@@ -273,18 +273,26 @@ static bool report_remains(const struct purge_info_list *nodes, uint64_t serial)
     return clean;
 }
 
+/* A compaction takes longer the more a node stores, so the wait has no limit while it can succeed.
+ * It has one if a node is silent or has failed, because the others may be waiting for that node. */
 static bool wait_for_disks(struct cli *cli, uint64_t serial)
 {
     waiting_for("the storage nodes to erase the old versions");
-    for (unsigned polls = 1;; polls++) {
+    for (unsigned obstructed_polls = 0;;) {
         struct purge_info_list *nodes = settings_announce(&cli->client);
         size_t working = 0;
-        for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
-            if (is_working(&nodes->items[i], serial) && working++ == 0)
-                waiting_for("%s to compact its database", nodes->items[i].name);
-        bool clean = (working == 0 || polls == POLLS_MAX) && report_remains(nodes, serial);
+        bool is_obstructed = false;
+        for (size_t i = 0; nodes != NULL && i < nodes->count; i++) {
+            const struct purge_info *node = &nodes->items[i];
+            is_obstructed = is_obstructed || !node->answered || node->remains[0] != '\0';
+            if (is_working(node, serial) && working++ == 0)
+                waiting_for("%s to compact its database", node->name);
+        }
+        obstructed_polls = is_obstructed ? obstructed_polls + 1 : 0;
+        bool is_over = working == 0 || obstructed_polls == OBSTRUCTED_POLLS_MAX;
+        bool clean = is_over && report_remains(nodes, serial);
         report_free(nodes);
-        if (working == 0 || polls == POLLS_MAX)
+        if (is_over)
             return clean;
         waiting_sleep(POLL_MS);
     }
@@ -362,8 +370,8 @@ static int say_no_old_version(struct cli *cli, const struct forget *forget, bool
 /* Call this after the erasure, which also removes the files that it knows from other paths. */
 static void find_remains(struct cli *cli, struct forget *forget)
 {
-    for (size_t i = 0; i < forget->time_count; i++)
-        staged_versions_collect(cli, &forget->staged, cli->argv[1], forget->times_us[i]);
+    forget->staged = staged_versions_find(cli->client.remote, cli->argv[1], forget->times_us,
+                                          forget->time_count);
     forget->moved =
         moved_versions_find(&cli->client, cli->argv[1], forget->times_us, forget->time_count);
 }

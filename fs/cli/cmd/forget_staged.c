@@ -2,6 +2,7 @@
 #include "cli/cmd/forget_staged.h"
 
 #include "client/overlay/receivers.h"
+#include "client/real_path.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -34,29 +35,63 @@ static bool stages(const char *staging, const char *path)
     return result;
 }
 
-void staged_versions_collect(struct cli *cli, struct staged_versions *staged, const char *path,
-                             uint64_t time_us)
+/* Adds to `used` each staging directory that has files in the snapshot at `time_us`. Returns false
+ * if there may be others. */
+static bool list_used(struct remote *remote, uint64_t time_us, struct map *used)
 {
     struct store_io io;
     struct receivers receivers;
-    char *clean = path_clean(path); /* NULL for a path with "..", which may then be anywhere */
-    store_io_open_at(&io, cli->client.remote, time_us);
+    store_io_open_at(&io, remote, time_us);
     receivers_read(&io, &receivers);
-    bool is_unreadable = receivers.notes == NOTES_UNREADABLE || receivers.outage.error != 0;
-    MAP_EACH(entry, &receivers.staging_paths)
-    {
-        const char *staging = entry->value;
-        int found = clean == NULL || stages(staging, clean) ? has_staged_entry(&io, staging) : 0;
-        is_unreadable = is_unreadable || found < 0;
-        if (found > 0) {
-            free(staged->directory);
-            staged->directory = base_string(slice_str(staging));
-        }
+    bool known = receivers.notes != NOTES_UNREADABLE && !receivers.has_unreadable_path &&
+                 receivers.outage.error == 0;
+    MAP_VALUES (const char, staging, &receivers.staging_paths) {
+        int found = map_get(used, slice_str(staging)) == NULL ? has_staged_entry(&io, staging) : 0;
+        known = known && found >= 0;
+        if (found > 0)
+            map_put(used, slice_str(staging), used);
     }
-    staged->is_unknown |= is_unreadable && io.state != STORE_IO_EXPIRED;
+    known = known || io.state == STORE_IO_EXPIRED;
     receivers_free(&receivers);
     store_io_close(&io);
-    free(clean);
+    return known;
+}
+
+/* Notes the first of the `used` staging directories in which `path` may have been staged, given the
+ * symbolic links of the snapshot at `time_us`, or of the present if that is 0. */
+static void match_path(struct remote *remote, uint64_t time_us, const char *path, char *const *used,
+                       struct staged_versions *staged)
+{
+    struct store_io io;
+    struct reply reply = {0};
+    char *real;
+    if (time_us == 0)
+        store_io_open(&io, remote);
+    else
+        store_io_open_at(&io, remote, time_us);
+    int error = real_path(&io, path, &reply, &real);
+    staged->is_unknown |= error < 0 && error != -ENOENT && io.state != STORE_IO_EXPIRED;
+    for (; error == 0 && *used != NULL && staged->directory == NULL; used++)
+        if (stages(*used, real))
+            staged->directory = base_string(slice_str(*used));
+    free(real);
+    reply_clear(&reply);
+    store_io_close(&io);
+}
+
+struct staged_versions staged_versions_find(struct remote *remote, const char *path,
+                                            const uint64_t *times_us, size_t time_count)
+{
+    struct staged_versions staged = {0};
+    struct map set = {0};
+    for (size_t i = 0; i < time_count; i++)
+        staged.is_unknown |= !list_used(remote, times_us[i], &set);
+    char **used = paths_sorted(&set);
+    for (size_t i = 0; used[0] != NULL && staged.directory == NULL && i <= time_count; i++)
+        match_path(remote, i == 0 ? 0 : times_us[i - 1], path, used, &staged);
+    paths_free(used);
+    map_free(&set);
+    return staged;
 }
 
 void staged_versions_report(const struct staged_versions *staged, const char *path)
@@ -74,7 +109,7 @@ void staged_versions_report(const struct staged_versions *staged, const char *pa
     }
     if (staged->is_unknown)
         client_say("%s: cannot check all snapshots for copies that a mirror has staged, because a "
-                   "read failed; see toystore status",
+                   "read failed; see toystore status and toystore check, and repeat this command",
                    quote_name(path));
 }
 

@@ -7,17 +7,17 @@
 #ifndef TOYSTORE_CLI_CMD_FORGET_STAGED_H
 #define TOYSTORE_CLI_CMD_FORGET_STAGED_H
 
-#include "cli/cli.h"
+#include "client/remote.h"
 
-/* Where the snapshots may have a staged version of a path. Starts zeroed. */
+/* Where the snapshots may have a staged version of a path. */
 struct staged_versions {
     char *directory; /* a staging directory that has files in some snapshot, or NULL */
     bool is_unknown; /* some snapshot could not be checked */
 };
 
-/* Checks the snapshot at `time_us`, and adds the result to `staged`. Prints nothing. */
-void staged_versions_collect(struct cli *cli, struct staged_versions *staged, const char *path,
-                             uint64_t time_us);
+/* Searches the snapshots at `times_us`. Prints nothing. The caller frees the result. */
+struct staged_versions staged_versions_find(struct remote *remote, const char *path,
+                                            const uint64_t *times_us, size_t time_count);
 static inline bool staged_versions_may_exist(const struct staged_versions *staged)
 {
     return staged->directory != NULL || staged->is_unknown;

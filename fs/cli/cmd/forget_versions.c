@@ -3,6 +3,7 @@
 #include "cli/cmd/forget_versions.h"
 
 #include "client/chunk_origins.h"
+#include "client/real_path.h"
 #include "client/version_walk.h"
 #include "client/waiting.h"
 #include "fs/core/store/keys.h"
@@ -12,7 +13,6 @@
 #include <stdlib.h>
 
 enum {
-    LINKS_MAX = 40,
     POLL_MS = 300,
     BURIAL_POLLS = 10 /* in all; a file's record is deleted shortly after its last name */
 };
@@ -40,48 +40,12 @@ static int view_wait(struct path_view *view)
 
 /* ---- from the path to a bucket and a key ---- */
 
-static void replace_text(char **text, char *value)
-{
-    free(*text);
-    *text = value;
-}
-
-/* Follows the symbolic links and ".." before the last component of `path`, as far as its
- * directories exist: a key keeps its versions when they are gone. The caller frees *ret. */
-static int resolve_parents(struct path_view *view, const char *path, char **ret)
-{
-    char *rest = base_string(slice_str(path)), *slash;
-    unsigned links = 0;
-    int error = 0;
-    *ret = base_string(slice_str(""));
-    while (error == 0 && (slash = strchr(rest, '/')) != NULL) {
-        *slash = '\0';
-        char *next = strcmp(rest, "..") == 0                   ? base_string(path_parent(*ret))
-                     : *rest == '\0' || strcmp(rest, ".") == 0 ? base_string(slice_str(*ret))
-                                                               : path_join(*ret, rest);
-        vfs_readlink(view->io.vfs, (struct vfs_path){.text = next}, reply_store, next_reply(view));
-        error = view_wait(view);
-        if (error == 0) {
-            error = ++links > LINKS_MAX || view->reply.text[0] == '/' ? -ENOENT : 0;
-            replace_text(&rest, path_join(view->reply.text, slash + 1));
-            free(next);
-        } else {
-            error = error == -EINVAL || error == -ENOENT || error == -ENOTDIR ? 0 : error;
-            replace_text(&rest, base_string(slice_str(slash + 1)));
-            replace_text(ret, next);
-        }
-    }
-    replace_text(ret, path_join(*ret, rest));
-    free(rest);
-    return error;
-}
-
 /* Splits `path` into view->bucket and view->key. A restore or a mirror may have nested buckets; the
  * innermost one is used. */
 static int find_bucket(struct path_view *view, const char *path)
 {
     char *resolved, *slash;
-    int error = resolve_parents(view, path, &resolved);
+    int error = real_path(&view->io, path, &view->reply, &resolved);
     for (char *at = resolved; error == 0 && (slash = strchr(at, '/')) != NULL; at = slash + 1) {
         *slash = '\0';
         vfs_stat(view->io.vfs, (struct vfs_path){.text = resolved}, reply_store, next_reply(view));
@@ -92,9 +56,10 @@ static int find_bucket(struct path_view *view, const char *path)
             vfs_node_unref(view->bucket);
             view->bucket = vfs_node_ref(view->reply.node);
             view->bucket_number = view->reply.attr.st_ino;
-            replace_text(&view->bucket_path,
-                         base_string(slice_of(resolved, (size_t)(slash - resolved))));
-            replace_text(&view->key, base_string(slice_str(slash + 1)));
+            free(view->bucket_path);
+            free(view->key);
+            view->bucket_path = base_string(slice_of(resolved, (size_t)(slash - resolved)));
+            view->key = base_string(slice_str(slash + 1));
         }
     }
     free(resolved);

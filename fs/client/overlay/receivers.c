@@ -82,8 +82,9 @@ static void read_note(struct receivers *receivers, struct vfs_path note)
     int error;
     if (note_name_parse(note.text, NOTE_SOURCE, &receiver)) {
         struct slice key = slice_of(&receiver, sizeof receiver);
-        if (source_record_decode(read_head(receivers, note, room, &error), &record) &&
-            map_get(&receivers->paths, key) == NULL) {
+        if (!source_record_decode(read_head(receivers, note, room, &error), &record)) {
+            receivers->has_unreadable_path |= error != -ENOENT;
+        } else if (map_get(&receivers->paths, key) == NULL) {
             map_put(&receivers->paths, key, base_string(slice_str(record.directory)));
             map_put(&receivers->staging_paths, key,
                     path_join(record.directory, staging_name(record.mirror).text));

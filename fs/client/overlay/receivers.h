@@ -31,6 +31,7 @@ struct receivers {
     struct store_io *io;
     struct map paths;         /* hash -> the path of a receiver's directory, when it was last run */
     struct map staging_paths; /* hash -> the path of its staging directory, which may be missing */
+    bool has_unreadable_path; /* the two maps lack a receiver whose note is corrupt or unreadable */
     struct application *applications;
     size_t application_count;
     enum { NOTES_NONE, NOTES_READ, NOTES_UNREADABLE } notes;

@@ -14,6 +14,8 @@
  *               node distrusts the pack until it has read it back.
  * FAULTS_SCANS  while this file exists, a listing or usage count takes 100 ms for each name
  *               "slow-to-scan"; scans of the records are not delayed
+ * FAULTS_SLEPT  a file: nanosleep() only advances the monotonic clock, and the file's size becomes
+ *               the total in seconds. This is for a command with one thread that polls.
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead
  *
  * TOYSTORE_CLOCK_SHIFT_US puts the wall clock further ahead, for every process of a test; see
@@ -56,8 +58,11 @@ typedef ssize_t vector_flags_fn(int, const struct iovec *, int, off64_t, int);
 typedef int fallocate_fn(int, int, off64_t, off64_t);
 typedef int sync_fn(int);
 typedef int clock_fn(clockid_t, struct timespec *);
+typedef int sleep_fn(const struct timespec *, struct timespec *);
 typedef int wait_fn(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
 typedef int semaphore_fn(sem_t *, const struct timespec *);
+
+static long long slept_us;
 
 #ifndef SHIFT_ONLY
 
@@ -312,6 +317,18 @@ const char *rocksdb_iter_key(const void *iterator, size_t *size)
     return key;
 }
 
+/* ---- sleeps ---- */
+
+int nanosleep(const struct timespec *duration, struct timespec *left)
+{
+    REAL("nanosleep", sleep_fn)
+    const char *file = getenv("FAULTS_SLEPT");
+    if (file == NULL)
+        return real(duration, left);
+    slept_us += duration->tv_sec * 1000000ll + duration->tv_nsec / 1000;
+    return truncate(file, slept_us / 1000000);
+}
+
 #endif
 
 /* ---- the wall clock ---- */
@@ -365,6 +382,8 @@ int clock_gettime(clockid_t clock, struct timespec *now)
     int status = real_clock(clock, now);
     if (status == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
         *now = add_us(*now, shift_us + ahead_s() * 1000000);
+    else if (status == 0 && clock == CLOCK_MONOTONIC)
+        *now = add_us(*now, slept_us);
     return status;
 }
 

@@ -9,7 +9,8 @@ from register_load import pack, unpack
 
 PORT = 3001
 TYPE, KEY, OP = 0, 1, 5  # among the parameters of Call
-ERROR = {'status': 'UNAVAILABLE', 'message': 'too few replicas answered'}
+OUTAGE = {'status': 'UNAVAILABLE', 'message': 'too few replicas answered'}
+CORRUPTION = {'status': 'IO', 'message': 'all copies are corrupt'}
 Filter = Callable[[list[Any]], bool]
 
 
@@ -33,7 +34,7 @@ class Messages:
                 yield unpack(self), bytes(self.raw)
 
 
-def relay(client: socket.socket, node: socket.socket, admits: Filter) -> None:
+def relay(client: socket.socket, node: socket.socket, admits: Filter, error: dict[str, str]) -> None:
     lock = threading.Lock()
 
     def reply(message: bytes) -> None:
@@ -48,16 +49,16 @@ def relay(client: socket.socket, node: socket.socket, admits: Filter) -> None:
     for message, raw in Messages(client):
         method, parameters = message[-2:]
         if method == 'Call' and not admits(parameters):
-            reply(b'\x94' + pack(1) + pack(message[1]) + pack(ERROR) + b'\xc0')
+            reply(b'\x94' + pack(1) + pack(message[1]) + pack(error) + b'\xc0')
         else:
             node.sendall(raw)
     node.shutdown(socket.SHUT_RDWR)
 
 
-def serve(host: str, node: str, admits: Filter) -> None:
-    """Relays from `host` to `node`. A Call waits for `admits`, and fails with ERROR if that returns False."""
+def serve(host: str, node: str, admits: Filter, error: dict[str, str] = OUTAGE) -> None:
+    """Relays from `host` to `node`. A Call waits for `admits`, and fails with `error` if that returns False."""
     listener = socket.create_server((host, PORT))
     print('listening', flush=True)
     while True:
         ends = listener.accept()[0], socket.create_connection((node, PORT))
-        threading.Thread(target=relay, args=(*ends, admits), daemon=True).start()
+        threading.Thread(target=relay, args=(*ends, admits, error), daemon=True).start()

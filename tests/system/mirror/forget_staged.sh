@@ -4,6 +4,7 @@
 # shellcheck source=tests/system/mirror/sites.sh
 . "$(dirname "$0")/sites.sh"
 relay=$(realpath "$(dirname "$0")/relay.py")
+failing_relay=$(realpath "$(dirname "$0")/../history/failing_relay.py")
 start_site 1 near
 start_site 2 far
 cd "$work" || die "no scratch directory"
@@ -31,6 +32,20 @@ says 0 "" mirror
 says 1 "search .toystore/at/*/${staged%/*} for" far history --forget copy/a-secret
 grep "erased from all" out && fail "forget reports a complete erasure"
 is_on_disk || die "the staged copy is not on the disk"
+
+# The link is newer than the snapshots.
+ln -s copy far/link || die "ln"
+says 1 "search .toystore/at/*/${staged%/*} for" far history --forget link/a-secret
+
+# A failed read must not pass for the absence of staged files.
+cannot_check() { # RELAY REQUEST [TEXT]
+    python3 "$failing_relay" "$(host "$1")" "$(host 2)" "$2" $((1 << 62)) "${@:3}" >"relay$1" &
+    pid_of[relay$1]=$!
+    wait_for 30 grep -q listening "relay$1" || die "no relay"
+    says 1 "cannot check all snapshots for copies that a mirror has staged" ts "$1" history --forget copy/a-secret
+}
+cannot_check 8 list
+cannot_check 9 get source # the note that has the receiver's path
 
 far rm elsewhere || die "rm"
 says 0 "erased from all" far history --forget elsewhere
