@@ -18,10 +18,9 @@ static void purge_on_compacted(struct core *core, const struct core_event *event
     if (event->status == -ENOTSUP)
         snprintf(purge->remains, sizeof purge->remains, "its custom store cannot erase old values");
     else if (event->status == -EINPROGRESS)
-        snprintf(
-            purge->remains, sizeof purge->remains,
-            "its disks, which it does not erase while its data directory may be an older copy; "
-            "see toystore status");
+        snprintf(purge->remains, sizeof purge->remains,
+                 "it erases nothing while its data directory may be an older copy; repeat this "
+                 "command later, and see toystore status if this persists");
     else if (event->status != 0)
         snprintf(purge->remains, sizeof purge->remains,
                  "its database cannot be compacted (%s); the node keeps trying",
