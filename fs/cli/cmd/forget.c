@@ -34,7 +34,7 @@ struct forget {
     size_t time_count;
     struct forgotten list[SNAPSHOT_FORGOTTEN_MAX]; /* until_us is relative to the time of entry */
     size_t count;
-    bool too_many, was_directory, has_old_version, history_is_off;
+    bool too_many, was_directory, was_link, has_old_version, history_is_off;
     bool stays;      /* one of the files has contents now, at this path or another */
     uint64_t serial; /* of the settings, once it is entered */
     struct file_version
@@ -127,6 +127,7 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
         forget->was_directory = true;
         return true;
     }
+    forget->was_link = forget->was_link || then.kind == TOYSTORE_SYMLINK;
     struct op_id file = op_from_public(then.attributes.file);
     bool same_name =
         forget->now.state == VERSION_PRESENT && op_id_equal(&then.name_op, &forget->now.name_op);
@@ -450,6 +451,9 @@ int run_forget(struct cli *cli)
     struct forget *forget = base_alloc(sizeof *forget);
     waiting_for("the list of the file's old versions");
     int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->client.exit_status;
+    if (forget->was_link || forget->now.kind == TOYSTORE_SYMLINK)
+        client_complain(cli->argv[1], "this is or was a symbolic link, and its target is not "
+                                      "erased; forget the target by its own path");
     moved_versions_report(&forget->moved, cli->argv[1]);
     staged_versions_report(&forget->staged, cli->argv[1]);
     staged_versions_free(&forget->staged);

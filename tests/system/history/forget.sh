@@ -15,12 +15,15 @@ on_disks() { grep -rlaF "$(head -c 40 "$work/$1")" "$work"/d[123]; }
 for file in tiny:60 small:9000 large:2000000 other:60 absent:60 noted:60; do
     make_secret "${file%:*}" "${file#*:}"
 done
+ln -s other "$top/link"
 says 0 "" snapshot first
+says 1 "its target is not erased" history --forget link
 for name in tiny small large; do
     mv "$top/$name" "$top/$name.moved"
 done
 says 0 "" snapshot second
-rm "$top"/*.moved "$top/other" "$top/absent" "$top/noted"
+rm "$top"/*.moved "$top/other" "$top/absent" "$top/noted" "$top/link"
+says 0 "its target is not erased" history --forget link
 
 for name in tiny small large; do
     on_disks $name >/dev/null || die "$name cannot be found on the disks even before --forget"
