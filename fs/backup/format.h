@@ -7,6 +7,7 @@
  *
  * The checksum (checksum.h) of an archive with members is the comment of a global header right
  * after the end marker, where other readers have stopped. The label says that it must be there.
+ * An archive without members has only the hash that each label has of its other keys.
  *
  * Zeros look like an end marker, and can hide the label. So an archive that begins with a global
  * header of ours must have a label in it, and one that begins with an end marker must have either

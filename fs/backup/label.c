@@ -2,11 +2,14 @@
  * some. */
 #include "backup/label.h"
 
+#include "base/hash.h"
+
 #include <jansson.h>
 #include <stdlib.h>
 
 #define LABEL_PREFIX    "toystore-backup "
 #define SETTINGS_PREFIX "toystore-settings "
+#define HASH_KEY        "hash"
 
 bool chain_link_follows(const struct chain_link *link, uint64_t id)
 {
@@ -52,8 +55,34 @@ static bool load(struct slice text, const char *prefix, json_t **ret)
     *ret = NULL;
     if (text.size <= size || memcmp(text.data, prefix, size) != 0)
         return false;
-    *ret = json_loadb((const char *)text.data + size, text.size - size, 0, NULL);
+    /* Jansson ignores a NUL behind a number, so it would accept a zeroed last digit. */
+    if (memchr(text.data, 0, text.size) == NULL)
+        *ret = json_loadb((const char *)text.data + size, text.size - size, 0, NULL);
     return true;
+}
+
+/* Returns the hash of the compact text of the object `json`, as a new non-negative integer. */
+static json_t *hash_of(const json_t *json)
+{
+    char *text = json_dumps(json, JSON_COMPACT);
+    assert(text != NULL);
+    uint64_t hash = hash64_seeded(slice_str(text), 0);
+    free(text);
+    return json_integer((json_int_t)(hash >> 1));
+}
+
+/* Removes the hash from a label, and returns false if it is wrong. Older releases wrote none. */
+static bool take_hash(json_t *json)
+{
+    json_t *stored = json_incref(json_object_get(json, HASH_KEY));
+    if (stored == NULL)
+        return true;
+    json_object_del(json, HASH_KEY);
+    json_t *computed = hash_of(json);
+    bool matches = json_equal(stored, computed);
+    json_decref(stored);
+    json_decref(computed);
+    return matches;
 }
 
 static json_t *link_json(const struct chain_link *link)
@@ -150,6 +179,7 @@ void label_encode(struct buf *out, const struct label *label)
         json_object_set_new(json, "barriers",
                             json_pack("[o,o]", barriers_encode(&label->barriers_above),
                                       barriers_encode(&label->barriers_within)));
+    json_object_set_new(json, HASH_KEY, hash_of(json));
     dump(out, LABEL_PREFIX, json);
 }
 
@@ -160,7 +190,8 @@ void label_decode(struct slice comment, struct label *ret)
     if (!load(comment, LABEL_PREFIX, &json))
         return;
     *ret = (struct label){.state = LABEL_VALID};
-    if (json_unpack(json, "{s:b, s?b, s?o, s?o}", "whole_store", &whole_store, "checksum",
+    if (!take_hash(json) ||
+        json_unpack(json, "{s:b, s?b, s?o, s?o}", "whole_store", &whole_store, "checksum",
                     &has_checksum, "link", &link, "settings", &settings) != 0 ||
         !barriers_of(json_object_get(json, "barriers"), ret) ||
         (link && !link_of(link, &ret->link)) || (settings && !settings_of(settings, &ret->top))) {

@@ -59,6 +59,17 @@ def outside_the_checksum(data):
         yield f"byte {at} zeroed", zero(data, at, at + 1)
 
 
+def in_the_label(data):
+    """Each byte of the label's text. The archive must have no members, so that its checksum cannot help."""
+    start = data.index(b"toystore-backup {")
+    for at in range(start, used_size(data)):
+        yield f"byte {at} zeroed", zero(data, at, at + 1)
+        if data[at:at + 1].isdigit():
+            yield f"digit at {at} changed", data[:at] + bytes([data[at] ^ 1]) + data[at + 1:]
+    end = data.index(b',"follows"')
+    yield "the last digit zeroed in a label without a hash", zero(data.replace(b'"hash"', b'"none"'), end - 1, end)
+
+
 def damaged_chains(name, *damages):
     """Yields a description and the bytes of each changed archive, which is then the last one of "damaged"."""
     shutil.rmtree("damaged", ignore_errors=True)
@@ -87,6 +98,8 @@ def check_own_archives():
                 expect(1, what, "-", f"alone-{name}-{number}", data=data)
         intact = Path("chain", name).read_bytes()
         expect(0, f"{name}: cut in its padding", "--check", "-", data=intact[:-BLOCK])
+    for what, data in damaged_chains("3.tar", in_the_label):
+        expect(1, what, "--check", "damaged")
     for name in "chain/1.tar", "small.tar":
         expect(1, f"{name}: all zeros", "-", "zeros", says="zeroed", data=bytes(os.path.getsize(name)))
     compressed = gzip.compress(Path("chain/1.tar").read_bytes())
