@@ -190,14 +190,14 @@ void label_decode(struct slice comment, struct label *ret)
     if (!load(comment, LABEL_PREFIX, &json))
         return;
     *ret = (struct label){.state = LABEL_VALID};
-    if (!take_hash(json) ||
-        json_unpack(json, "{s:b, s?b, s?o, s?o}", "whole_store", &whole_store, "checksum",
+    if (json_unpack(json, "{s:b, s?b, s?o, s?o}", "whole_store", &whole_store, "checksum",
                     &has_checksum, "link", &link, "settings", &settings) != 0 ||
         !barriers_of(json_object_get(json, "barriers"), ret) ||
         (link && !link_of(link, &ret->link)) || (settings && !settings_of(settings, &ret->top))) {
         *ret = (struct label){.state = LABEL_MALFORMED};
     } else {
         ret->written_us = json_integer_value(json_object_get(json, "written_us"));
+        ret->has_wrong_hash = !take_hash(json);
         ret->whole_store = whole_store;
         ret->has_checksum = has_checksum;
         ret->has_settings = settings != NULL;

@@ -39,6 +39,7 @@ enum label_state {
 
 struct label {
     enum label_state state;
+    bool has_wrong_hash; /* it has changed since it was written */
     struct chain_link link;
     int64_t written_us;            /* by the writer's clock, in a chain; 0 before release 0.3.0 */
     bool whole_store;              /* "./" is the root of a store */

@@ -373,6 +373,10 @@ static void end_without_members(struct tar_reader *reader, struct slice headers)
     } else if (rest.size > 0) {
         if (size - rest.size == TAR_END_MARKER_SIZE)
             label_decode(trailer_take_comment(&rest), &reader->label);
+        /* Only here: the members of an archive are worth restoring despite a changed label, which
+         * the archive's checksum then reveals. */
+        if (reader->label.has_wrong_hash)
+            reader->label = (struct label){.state = LABEL_MALFORMED};
         if (reader->label.state == LABEL_NONE)
             why = "has data behind its end marker, so its beginning was zeroed; use another copy, "
                   "or extract what is left with tar --ignore-zeros";

@@ -19,6 +19,7 @@ void fuzz_one(struct slice bytes)
         label_encode(&text, &label);
         label_decode(buf_slice(&text), &again);
         assert(again.state == LABEL_VALID && settings_equal(&label.top, &again.top));
+        assert(!again.has_wrong_hash);
         assert(label.link.chain == 0 || memcmp(&label.link, &again.link, sizeof label.link) == 0);
     } else if (directory_settings_decode(bytes, &settings)) {
         directory_settings_encode(&text, &settings);
