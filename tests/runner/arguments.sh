@@ -34,7 +34,7 @@ that fails is repeated once, alone; if it then passes, it is listed as flaky. No
 $(stage_names | xargs | fold -s -w 90 | sed 's/^/               /; s/ $//')
   --failed     run the tests that the last run failed or did not reach, each in the same build
   --long       like --all, with longer fuzzing, an hour of simulation, 15 minutes of torture,
-               a soak test of 40 minutes, and an hour of accidents
+               a soak test of 40 minutes, and an hour each of accidents and of the coherence test
   --strict     fail if a test, or a part of one, is skipped, unless tests/skips.txt allows that
   --lint       also install and run the linters, without the static analyzer. CI runs --strict --lint.
   --platforms  test Debian 13, clang, _FORTIFY_SOURCE, musl and aarch64; see tests/platforms

@@ -1,4 +1,4 @@
-"""The ways of reading and writing an open file, in a mount or in the local directory.
+"""The ways of reading and writing a file and its attributes, in a mount or in the local directory.
 
 Each way makes only the system calls that it is named after. Python's open() and mmap.mmap() call fstat, and the latter
 also duplicates the descriptor. An fstat refreshes the kernel's size and a close publishes, which hides faults."""
@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from steps import MAX_FILE_SIZE
+from steps import MAX_FILE_SIZE, XATTR
 
 MAPPING_SIZE = MAX_FILE_SIZE + mmap.PAGESIZE
 PIPE_SIZE = 65536
@@ -63,6 +63,7 @@ class Descriptor:
     fd: int
     directory: str  # for the other file of copy_file_range, which must be in the same file system
     mapping: Mapping | None = None
+    is_open: bool = True
 
     def kept_mapping(self) -> Mapping:
         assert self.mapping
@@ -71,6 +72,12 @@ class Descriptor:
     def close(self) -> None:
         if self.mapping:
             self.mapping.close()
+        if self.is_open:
+            self.detach()
+
+    def detach(self) -> None:
+        """Closes the descriptor, but keeps the mapping."""
+        self.is_open = False
         os.close(self.fd)
 
 
@@ -133,6 +140,12 @@ def splice(source: int, source_offset: int, target: int, target_offset: int, len
         return repeat(length, transfer)
 
 
+def copy_range(source: int, source_offset: int, target: int, target_offset: int, length: int) -> int:
+    def transfer(done: int) -> int:
+        return os.copy_file_range(source, target, length - done, source_offset + done, target_offset + done)
+    return repeat(length, transfer)
+
+
 def read_plain(file: Descriptor, offset: int, length: int) -> bytes:
     """Reads once, because a regular file returns fewer bytes only at its end."""
     os.lseek(file.fd, offset, os.SEEK_SET)
@@ -156,7 +169,7 @@ def read_splice(file: Descriptor, offset: int, length: int) -> bytes:
 
 def read_copy(file: Descriptor, offset: int, length: int) -> bytes:
     with scratch_file(file.directory, b"") as sink:
-        repeat(length, lambda done: os.copy_file_range(file.fd, sink, length - done, offset + done, done))
+        copy_range(file.fd, offset, sink, 0, length)
         return os.pread(sink, length, 0)
 
 
@@ -196,8 +209,7 @@ def write_splice(file: Descriptor, offset: int, data: bytes) -> int:
 
 def write_copy(file: Descriptor, offset: int, data: bytes) -> int:
     with scratch_file(file.directory, data) as source:
-        length = len(data)
-        return repeat(length, lambda done: os.copy_file_range(source, file.fd, length - done, done, offset + done))
+        return copy_range(source, 0, file.fd, offset, len(data))
 
 
 def allocate(mode: int, file: Descriptor, offset: int, data: bytes) -> int:
@@ -225,7 +237,7 @@ WRITES: dict[str, Callable[[Descriptor, int, bytes], int]] = {
 def seek_extents(fd: int, whence: int) -> list[int]:
     """Alternates SEEK_DATA and SEEK_HOLE from offset 0, starting with `whence`. Returns the offsets up to ENXIO."""
     offsets: list[int] = []
-    while len(offsets) < 2 or offsets[-1] > offsets[-2] or len(offsets) == 2:  # the first pair may be 0, 0
+    while len(offsets) <= 2 or offsets[-1] > offsets[-2]:  # the first result may be 0, like the start
         try:
             offsets.append(os.lseek(fd, offsets[-1] if offsets else 0, whence))
         except OSError as error:
@@ -234,3 +246,31 @@ def seek_extents(fd: int, whence: int) -> list[int]:
             break
         whence = os.SEEK_HOLE if whence == os.SEEK_DATA else os.SEEK_DATA
     return offsets
+
+
+def read_xattr(target: int | str) -> bytes:
+    try:
+        return os.getxattr(target, XATTR)
+    except OSError as error:
+        if error.errno != errno.ENODATA:
+            raise
+        return b""
+
+
+def set_attribute(target: int | str, way: str, value: int) -> None:
+    if way == "truncate":
+        os.truncate(target, value)
+    elif way == "chmod":
+        os.chmod(target, value)
+    elif way == "chown":
+        os.chown(target, value, value)
+    elif way == "utimes":
+        os.utime(target, ns=(value, value))
+    else:
+        os.setxattr(target, XATTR, b"%d" % value)
+
+
+@functools.cache
+def can_chown() -> bool:
+    with open("/proc/self/uid_map", encoding="ascii") as ranges:
+        return os.geteuid() == 0 and int(ranges.read().split()[2]) > 1000

@@ -37,6 +37,7 @@ class Cluster:
         self.hosts = [f"127.0.0.{2 + index}" for index in range(setup.nodes)]
         self.processes: list[subprocess.Popen[bytes]] = []
         self.s3_key: list[str] = []
+        self.is_killed = False
         self.sequences = self.snapshots = self.requests = 0
 
     def program(self, name: str) -> str:
@@ -50,7 +51,7 @@ class Cluster:
     def wait_for(self, what: str, condition: Callable[[], bool]) -> None:
         deadline = time.monotonic() + TIMEOUT_S
         while not condition():
-            if time.monotonic() > deadline or any(process.poll() is not None for process in self.processes):
+            if time.monotonic() > deadline or not self.is_running():
                 sys.exit(f"{self.logs()}FAIL: {what} did not start")
             time.sleep(0.02)
 
@@ -81,9 +82,17 @@ class Cluster:
         # Made by the mount without options, so that a delegation covers the directory of one sequence.
         os.mkdir(self.path(MOUNTS[-1], ""))
 
-    def stop(self) -> None:
+    def is_running(self) -> bool:
+        return all(process.poll() is None for process in self.processes)
+
+    def kill(self) -> None:
+        self.is_killed = True
         for process in reversed(self.processes):
             process.kill()
+
+    def stop(self) -> None:
+        self.kill()
+        for process in self.processes:
             process.wait()
         for mount in MOUNTS:
             subprocess.run(["umount", "-l", self.directory / mount], stderr=subprocess.DEVNULL, check=False)

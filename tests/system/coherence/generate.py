@@ -44,7 +44,8 @@ class Generator:
         self.reads = self.some([*calls.READS, *INSPECTIONS, "read", "fstat"])
         actions = {self.keep_open: 2, self.close_kept: 1, self.write_kept: 4, self.read_kept: 5, self.write_once: 4,
                    self.read_once: 6, self.publish: 2, self.look_up: 2, self.set_attribute: 1.5, self.replace: 0.4,
-                   self.upload: 0.5, self.download: 0.7, self.snapshot: 0.03}
+                   self.upload: 0.5, self.download: 0.7, self.copy: 0.7, self.snapshot: 0.05,
+                   self.append_on_two_mounts: 1.5 * ("append" in self.writes)}
         self.actions = list(actions)
         self.weights = [weight * rng.choice((0.2, 1, 1, 3)) for weight in actions.values()]
 
@@ -114,6 +115,8 @@ class Generator:
 
     def read(self, number: int, name: str) -> Iterator[Step]:
         way = "xattr" if self.chance(0.02) else self.rng.choice(self.reads)
+        if number in self.sequence.handles and not self.sequence.handles[number].real.is_open:
+            way = "mapping"
         if way not in calls.READS:
             yield Step("inspect", number, way=way)
             return
@@ -132,15 +135,17 @@ class Generator:
 
     def close_kept(self, name: str) -> Iterator[Step]:
         if self.kept(name):
-            yield Step("close", self.rng.choice(self.kept(name)))
+            number = self.rng.choice(self.kept(name))
+            yield Step("detach" if self.sequence.handles[number].real.mapping and self.chance(0.5) else "close", number)
 
     def write_kept(self, name: str) -> Iterator[Step]:
         if not self.kept(name):
             yield from self.keep_open(name)
         if self.kept(name):
             number = self.rng.choice(self.kept(name))
-            appends = self.sequence.handles[number].flags & os.O_APPEND
-            yield from self.write(number, name, "append" if appends else self.rng.choice(self.writes))
+            handle = self.sequence.handles[number]
+            way = "append" if handle.flags & os.O_APPEND else self.rng.choice(self.writes)
+            yield from self.write(number, name, way if handle.real.is_open else "mapping")
 
     def read_kept(self, name: str) -> Iterator[Step]:
         yield from self.read(self.rng.choice(self.kept(name)), name) if self.kept(name) else self.keep_open(name)
@@ -162,6 +167,24 @@ class Generator:
             yield from self.read(step.handle, name)
         yield Step("close", step.handle)
 
+    def copy(self, name: str) -> Iterator[Step]:
+        source, target = self.open(name, "r"), self.open(self.rng.choice(self.names), "rw")
+        yield from (source, target)
+        offset, length = self.range(name)
+        yield Step("copy", target.handle, source.handle, offset=offset, length=length or MAX_FILE_SIZE,
+                   value=self.rng.choice((0, self.size(), self.size_of(name))))
+        yield from (Step("close", source.handle), Step("close", target.handle))
+
+    def append_on_two_mounts(self, name: str) -> Iterator[Step]:
+        """Leaves both appends unpublished."""
+        for self.mount in self.rng.sample(self.mounts, 2):
+            appenders = [number for number in self.kept(name) if self.sequence.handles[number].flags & os.O_APPEND]
+            if not appenders:
+                step = self.open(name, "rw,append")
+                appenders = [step.handle]
+                yield step
+            yield from self.write(appenders[0], name, "append")
+
     def publish(self, name: str) -> Iterator[Step]:
         pending = self.sequence.files[name].history.unpublished()
         if not pending:
@@ -170,8 +193,8 @@ class Generator:
         if self.chance(0.3):
             yield Step("await", mount=self.rng.choice([m for m in self.mounts if m != change.mount]), name=name)
         if change.handle in self.sequence.handles:
-            yield Step(self.rng.choice(("close", "fsync", "msync" if change.kind is Kind.MAPPED else "fsync")),
-                       change.handle)
+            syncs = ("fsync", "msync", "msync", "detach") if self.sequence.handles[change.handle].real.mapping else ()
+            yield Step(self.rng.choice(("close", "fsync", "fsync", *syncs)), change.handle)
         elif self.sequence.files[name].history.unpublished():
             number = next(self.numbers)
             yield from (Step("open", number, mount=change.mount, name=name, way="r"), Step("fsync", number),

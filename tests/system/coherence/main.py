@@ -43,7 +43,8 @@ def parse_arguments() -> argparse.Namespace:
     add("--replay", metavar="FILE", type=Path, help="run this sequence as often as --sequences says")
     add("--shrink", metavar="SECONDS", type=float, help="shorten a failure for this time (default: 20; 0 for --replay)")
     add("--patience", metavar="SECONDS", type=float, default=2,
-        help="wait this long for what the manual promises within 0.5 s or less (default: 2)")
+        help="wait this long for what the manual promises within 0.5 s or less, and 50 times as long for a whole "
+             "sequence (default: 2)")
     options = parser.parse_args()
     if not (options.seeds or options.minutes or options.replay):
         parser.error("give a seed, --minutes or --replay")
@@ -78,10 +79,9 @@ class Run:
         if self.symptoms[failure.symptom] > 1:
             return
         print(f"FAIL: {origin}, step {len(failure.steps)}: {failure.symptom}")
-        if any(process.poll() is not None for process in cluster.processes):
+        failure = shrink(failure, cluster, self.options.patience, self.options.shrink)
+        if not cluster.is_running():
             print(f"a node or mount has ended\n{cluster.logs()}")
-        else:
-            failure = shrink(failure, cluster, self.options.patience, self.options.shrink)
         print("# To repeat the failure, give these lines to --replay.")
         print(format_sequence(cluster.setup, failure.steps) + "# " + failure.message.replace("\n", "\n# ") + "\n")
 
@@ -90,7 +90,7 @@ class Run:
         with self.cluster(setup_of(seed)) as cluster:
             began = time.monotonic()
             for index in range(self.options.sequences):
-                if self.is_over():
+                if self.is_over() or not cluster.is_running():
                     break
                 sequence = Sequence(cluster, self.options.patience)
                 generator = Generator(random.Random(f"{seed}.{index}"), sequence)
@@ -112,6 +112,8 @@ class Run:
             for index in range(self.options.sequences):
                 if failure := run_steps(Sequence(cluster, self.options.patience), steps):
                     self.report(f"run {index + 1}", cluster, failure)
+                if not cluster.is_running():
+                    break
         print(f"{self.symptoms.total()} of {self.options.sequences} runs failed")
 
 

@@ -96,9 +96,12 @@ class History:
 
     def on_observation(self, observer: str, matches: list[Version]) -> None:
         self.seen[observer] |= frozenset.intersection(*(version.changes for version in matches))
-        later = set(self.changes) - self.required[observer]
+
+    def on_size_shown(self, mount: str) -> None:
+        """After a stat or a read to the end, the kernel has the size that remote appends have produced."""
+        later = set(self.changes) - self.required[mount]
         if not self.removed_ns and all(change.kind is Kind.APPEND for change in later):
-            self.on_open(observer)
+            self.on_open(mount)
 
     def on_change(self, change: Change, result: Version) -> None:
         """"Within one mount, every process sees a change immediately." `result` is the state of the local file."""
@@ -166,6 +169,10 @@ class History:
             are_appends = all(change.kind is Kind.APPEND for change in pending) and kind is Kind.APPEND
             return are_appends and len(self.race or pending) < MAX_RACING_APPENDS
         return True
+
+    def is_certain(self, mount: str) -> bool:
+        """Returns whether the mount must show the latest version, which the local file has."""
+        return not (self.removed_ns or self.race or self.missed(mount)) and self.can_change(mount, Kind.DATA)
 
     def can_use_cached_size(self, mount: str) -> bool:
         """Page faults, sendfile, splice and copy_file_range use the kernel's size, and send no request beyond it.

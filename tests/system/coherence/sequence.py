@@ -1,6 +1,5 @@
 """Runs steps in a new directory of the cluster, repeats each change in a local directory, and checks each result."""
 import contextlib
-import errno
 import functools
 import itertools
 import mmap
@@ -16,7 +15,7 @@ import observations
 from calls import Descriptor
 from cluster import Cluster, RequestError
 from oracle import SERVER, Change, History, Kind, Version
-from steps import MAX_FILE_SIZE, XATTR, Step
+from steps import MAX_FILE_SIZE, Step
 
 OPEN_FLAGS = {"r": os.O_RDONLY, "rw": os.O_RDWR, "append": os.O_APPEND, "direct": os.O_DIRECT, "trunc": os.O_TRUNC,
               "create": os.O_CREAT}
@@ -52,34 +51,6 @@ class Handle:
     flags: int
     real: Descriptor
     model: Descriptor
-
-
-def read_xattr(target: int | str) -> bytes:
-    try:
-        return os.getxattr(target, XATTR)
-    except OSError as error:
-        if error.errno != errno.ENODATA:
-            raise
-        return b""
-
-
-def set_attribute(target: int | str, way: str, value: int) -> None:
-    if way == "truncate":
-        os.truncate(target, value)
-    elif way == "chmod":
-        os.chmod(target, value)
-    elif way == "chown":
-        os.chown(target, value, value)
-    elif way == "utimes":
-        os.utime(target, ns=(value, value))
-    else:
-        os.setxattr(target, XATTR, b"%d" % value)
-
-
-@functools.cache
-def can_chown() -> bool:
-    with open("/proc/self/uid_map", encoding="ascii") as ranges:
-        return os.geteuid() == 0 and int(ranges.read().split()[2]) > 1000
 
 
 def removes_permissions(old: Version, new: Version) -> bool:
@@ -127,9 +98,12 @@ class Sequence:
         require(name in self.files and self.files[name].history.can_access(observer))
         return self.files[name]
 
-    def handle_of(self, number: int) -> Handle:
-        require(number in self.handles and self.handles[number].file.history.can_access(self.handles[number].mount))
-        return self.handles[number]
+    def handle_of(self, number: int, *, only_mapping: bool = False) -> Handle:
+        require(number in self.handles)
+        handle = self.handles[number]
+        require(handle.file.history.can_access(handle.mount))
+        require(handle.real.mapping if only_mapping else handle.real.is_open)
+        return handle
 
     def new_file(self, name: str) -> File:
         if name in self.files:
@@ -161,6 +135,7 @@ class Sequence:
     def check_stat(self, file: File, mount: str, got: os.stat_result) -> None:
         matches = self.check(file, mount, functools.partial(observations.compare_stat, got, file.history))
         observations.note_times(got, file.history, matches)
+        file.history.on_size_shown(mount)
 
     def decide_race(self, file: File) -> None:
         """Once racing appends are published, gives the local file the order that the cluster has chosen."""
@@ -197,9 +172,17 @@ class Sequence:
     def step_close(self, step: Step) -> None:
         require(step.handle in self.handles)
         handle = self.handles.pop(step.handle)
+        if handle.real.is_open:
+            handle.file.history.on_close(step.handle)
         handle.model.close()
         handle.real.close()
         handle.file.history.handles[handle.mount] -= 1
+        self.decide_race(handle.file)
+
+    def step_detach(self, step: Step) -> None:
+        handle = self.handle_of(step.handle)
+        require(handle.real.mapping)
+        handle.real.detach()
         handle.file.history.on_close(step.handle)
         self.decide_race(handle.file)
 
@@ -211,8 +194,8 @@ class Sequence:
         self.decide_race(handle.file)
 
     def step_msync(self, step: Step) -> None:
-        handle = self.handle_of(step.handle)
-        require(handle.real.mapping and handle.flags & os.O_RDWR and not handle.file.history.removed_ns)
+        handle = self.handle_of(step.handle, only_mapping=True)
+        require(handle.flags & os.O_RDWR and not handle.file.history.removed_ns)
         handle.real.kept_mapping().sync()
         handle.file.history.on_sync(handle.mount)
         self.decide_race(handle.file)
@@ -224,7 +207,7 @@ class Sequence:
             descriptor.mapping = calls.Mapping(descriptor.fd, mmap.MAP_SHARED, bool(handle.flags & os.O_RDWR))
 
     def step_write(self, step: Step) -> None:
-        handle = self.handle_of(step.handle)
+        handle = self.handle_of(step.handle, only_mapping=step.way == "mapping")
         history, way = handle.file.history, step.way
         kind = Kind.APPEND if way == "append" else Kind.MAPPED if way in calls.MAPPED_WAYS else Kind.DATA
         size = len(history.latest.data)
@@ -232,7 +215,6 @@ class Sequence:
         require(handle.flags & os.O_RDWR and history.can_change(handle.mount, kind))
         require(kind is Kind.MAPPED or bool(handle.flags & os.O_APPEND) == (kind is Kind.APPEND))
         require(step.length and start + step.length <= (size if kind is Kind.MAPPED else MAX_FILE_SIZE))
-        require(way != "mapping" or handle.real.mapping)
         # File systems differ on whether a call without an effect sets the times.
         require((way != "fallocate" or start + step.length > size) and (way != "punch" or start < size))
         require(kind is not Kind.MAPPED or history.latest.data[start:start + step.length] != step.payload())
@@ -246,8 +228,7 @@ class Sequence:
         self.record(handle.file, handle.mount, kind, step)
 
     def step_read(self, step: Step) -> None:
-        handle = self.handle_of(step.handle)
-        require(step.way != "mapping" or handle.real.mapping)
+        handle = self.handle_of(step.handle, only_mapping=step.way == "mapping")
         require(step.way in ("read", "pread") or handle.file.history.can_use_cached_size(handle.mount))
         length = min(step.length or calls.MAPPING_SIZE, calls.MAPPING_SIZE - step.offset)
         compare = observations.compare_pages if step.way in calls.MAPPED_WAYS else observations.compare_read
@@ -257,6 +238,21 @@ class Sequence:
         except (OSError, Mismatch):
             if not handle.file.history.may_have_lost_old_data(handle.mount):
                 raise
+        if not step.length:
+            handle.file.history.on_size_shown(handle.mount)
+
+    def step_copy(self, step: Step) -> None:
+        target, source = self.handle_of(step.handle), self.handle_of(step.source)
+        length = min(step.length, len(source.file.history.latest.data) - step.offset, MAX_FILE_SIZE - step.value)
+        require(length > 0 and target.mount == source.mount and source.file.history.is_certain(source.mount))
+        require(target.flags & (os.O_RDWR | os.O_APPEND) == os.O_RDWR)
+        require(target.file.history.can_change(target.mount, Kind.DATA))
+        require(target.file is not source.file or abs(step.offset - step.value) >= length)
+        os.pwrite(target.model.fd, os.pread(source.model.fd, length, step.offset), step.value)
+        count = calls.copy_range(source.real.fd, step.offset, target.real.fd, step.value, length)
+        if count != length:
+            raise Mismatch(f"short copy: {count} bytes of {length}")
+        self.record(target.file, target.mount, Kind.DATA, step)
 
     def step_inspect(self, step: Step) -> None:
         handle = self.handle_of(step.handle)
@@ -265,13 +261,15 @@ class Sequence:
             self.check_stat(file, mount, os.fstat(fd))
         elif step.way == "seek_end":
             self.check(file, mount, functools.partial(observations.compare_size, os.lseek(fd, 0, os.SEEK_END)))
+            file.history.on_size_shown(mount)
         elif step.way == "xattr":
             require(not file.history.removed_ns)
-            self.check(file, mount, functools.partial(observations.compare_xattr, read_xattr(fd)))
+            self.check(file, mount, functools.partial(observations.compare_xattr, calls.read_xattr(fd)))
         else:
             whence = os.SEEK_DATA if step.way == "seek_data" else os.SEEK_HOLE
             offsets = calls.seek_extents(fd, whence)
-            self.check(file, mount, functools.partial(observations.compare_extents, offsets, whence))
+            if not file.history.may_have_lost_old_data(mount):
+                self.check(file, mount, functools.partial(observations.compare_extents, offsets, whence))
 
     def step_stat(self, step: Step) -> None:
         file, path = self.file_of(step.name, step.mount), self.path(step.mount, step.name)
@@ -279,7 +277,7 @@ class Sequence:
         if step.way == "stat":
             self.check_stat(file, step.mount, os.stat(path))
         elif step.way == "xattr":
-            self.check(file, step.mount, functools.partial(observations.compare_xattr, read_xattr(path)))
+            self.check(file, step.mount, functools.partial(observations.compare_xattr, calls.read_xattr(path)))
         else:
             with os.scandir(self.path(step.mount)) as entries:
                 listing = {entry.name: entry.stat() if entry.name == step.name else None for entry in entries}
@@ -300,12 +298,12 @@ class Sequence:
         history, old = file.history, file.history.latest
         require(history.can_change(mount, SET_KINDS[step.way]))
         require(step.way != "truncate" or step.value != len(old.data))
-        require(step.way != "chown" or can_chown())
+        require(step.way != "chown" or calls.can_chown())
         require(step.way != "utimes" or not history.is_dirty_in_mapping())
         history.on_lookup(mount)
         if step.way != "xattr":
-            set_attribute(file.model, step.way, step.value)
-        set_attribute(target, step.way, step.value)
+            calls.set_attribute(file.model, step.way, step.value)
+        calls.set_attribute(target, step.way, step.value)
         self.record(file, mount, SET_KINDS[step.way], step)
         if removes_permissions(old, history.latest) and history.published and not history.is_dirty_in_mapping():
             history.on_sync(mount)

@@ -1,5 +1,6 @@
 """Shortens a failing sequence. Many failures are races, so a candidate runs several times before it has passed."""
 import contextlib
+import threading
 import time
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -9,6 +10,7 @@ from sequence import Mismatch, Sequence
 from steps import Step
 
 TRIES = (1, 4, 16)  # runs of each candidate, in successive passes
+HANG_FACTOR = 50  # the time limit of a sequence, as a multiple of --patience
 
 
 @dataclass
@@ -22,13 +24,17 @@ class Failure:
 
 
 def run_steps(sequence: Sequence, steps: Iterable[Step]) -> Failure | None:
-    """Runs the steps, and closes the sequence."""
-    with contextlib.closing(sequence):
+    """Runs the steps, and closes the sequence. If a call hangs, kills the cluster, which makes that call fail."""
+    watchdog = threading.Timer(sequence.patience_s * HANG_FACTOR, sequence.cluster.kill)
+    watchdog.start()
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(watchdog.cancel)
+        cleanup.callback(sequence.close)
         try:
             for step in steps:
                 sequence.run(step)
         except Mismatch as mismatch:
-            return Failure(sequence.done, str(mismatch))
+            return Failure(sequence.done, f"hangs: {mismatch}" if sequence.cluster.is_killed else str(mismatch))
     return None
 
 
@@ -55,7 +61,7 @@ def shrink(failure: Failure, cluster: Cluster, patience_s: float, budget_s: floa
                 unwanted = {id(original[index]) for index in indexes}  # equal steps can occur twice
                 candidate = [step for step in failure.steps if id(step) not in unwanted]
                 for _ in range(tries if len(candidate) < len(failure.steps) else 0):
-                    if time.monotonic() > deadline:
+                    if time.monotonic() > deadline or not cluster.is_running():
                         return failure
                     result = run_steps(Sequence(cluster, patience_s), candidate)
                     if result and result.symptom == failure.symptom:

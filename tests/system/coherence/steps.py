@@ -5,8 +5,10 @@
     reopen handle source way                      opens /proc/self/fd/N of the handle `source`
     close handle, fsync handle, msync handle      close also removes the handle's mapping
     map handle                                    keeps a shared mapping, for the way `mapping`
+    detach handle                                 closes the descriptor, but keeps its mapping
     write handle way offset length value          way: see WRITES in calls.py; `value` selects the bytes
     read handle way offset length                 way: see READS in calls.py; without a length, to the end
+    copy handle source offset length value        copy_file_range from `offset` of `source` to offset `value`
     inspect handle way                            way: fstat, seek_end, seek_data, seek_hole or xattr
     stat mount name way                           way: stat, listing or xattr
     set handle way value, set mount name ...      way: truncate, chmod, chown, utimes or xattr
