@@ -42,6 +42,7 @@ fs_names = [
   'core/inodes/page_diff.c',
   'core/inodes/parent.c',
   'core/inodes/path_prefetch.c',
+  'core/inodes/reduced_mode.c',
   'core/inodes/rename_pin.c',
   'core/inodes/revalidate.c',
   'core/inodes/second_look.c',

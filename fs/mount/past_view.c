@@ -106,6 +106,7 @@ struct past_view *past_view_new(const struct past_view_config *config)
                             .root_mode = present->root_mode,
                             .timeout_ms = present->timeout_ms,
                             .asks_always = present->asks_always,
+                            .hides_acls = present->hides_acls,
                             .past = true,
                             .forget = view_forget,
                             .mounted = view_mounted,

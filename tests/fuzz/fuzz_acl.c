@@ -17,6 +17,16 @@ static void check_chmod(struct slice acl, uint32_t mode)
     blob_unref(&changed);
 }
 
+static void check_chmod_reduced(struct slice acl, uint32_t old_mode, uint32_t asked)
+{
+    uint32_t mode = asked, told = 0;
+    struct blob *changed = acl_chmod_reduced(acl, old_mode, &mode);
+    int kept = acl_set_access(blob_slice(changed), &told);
+    assert(kept >= 0 && told == mode && changed->size <= acl.size);
+    assert((acl_as_mode(blob_slice(changed), mode) & ~asked) == 0);
+    blob_unref(&changed);
+}
+
 static void check_inherit(struct slice acl, uint32_t asked)
 {
     uint32_t mode = SET_ID | asked, told = mode;
@@ -38,8 +48,10 @@ void fuzz_one(struct slice bytes)
     bool valid = acl_valid(acl);
     assert((acl_set_access(acl, &mode) < 0) == !valid);
     check_inherit(acl, asked);
-    if (valid)
-        check_chmod(acl, asked);
+    if (!valid)
+        return;
+    check_chmod(acl, asked);
+    check_chmod_reduced(acl, mode, asked);
 }
 
 static void add(struct prng *prng, struct buf *out, uint8_t tag, uint8_t id)

@@ -110,10 +110,112 @@ static void no_lists(void **state)
     }
 }
 
+/* ---- mounts without -o acl ---- */
+
+/* A user other than the owner is any combination of these. */
+enum { IS_NAMED = 1, IN_OWNING_GROUP = 2, IN_NAMED_GROUP = 4, USER_KINDS = 8 };
+
+static unsigned rights_by_mode(uint32_t mode, unsigned user)
+{
+    return ((user & IN_OWNING_GROUP) ? mode >> 3 : mode) & 7;
+}
+
+/* Returns the permissions that POSIX gives to `user`. */
+static unsigned rights_by_acl(struct slice acl, uint32_t mode, unsigned user)
+{
+    unsigned mask = mode >> 3 & 7, of_groups = 0;
+    bool in_group = false;
+    for (const uint8_t *at = acl.data + 4; at < acl.data + acl.size; at += 8) {
+        if (at[0] == ACL_USER && (user & IS_NAMED))
+            return at[2] & mask;
+        if ((at[0] == ACL_GROUP_OBJ && (user & IN_OWNING_GROUP)) ||
+            (at[0] == ACL_GROUP && (user & IN_NAMED_GROUP))) {
+            in_group = true;
+            of_groups |= at[2];
+        }
+    }
+    return in_group ? of_groups & mask : mode & 7;
+}
+
+/* Linux ignores an ACL whose mask is empty. */
+static unsigned rights_on_linux(struct slice acl, uint32_t mode, unsigned user)
+{
+    return (mode & 070) ? rights_by_acl(acl, mode, user) : rights_by_mode(mode, user);
+}
+
+static void check_reduced_chmod(struct slice acl, uint32_t old_mode, uint32_t wanted)
+{
+    uint32_t shown = acl_as_mode(acl, old_mode), mode = wanted, implied = 0;
+    struct blob *changed = acl_chmod_reduced(acl, old_mode, &mode);
+    struct slice new_acl = blob_slice(changed);
+    assert_int_equal(acl_set_access(new_acl, &implied), 1);
+    assert_int_equal(implied, mode);
+    assert_int_equal(acl_as_mode(new_acl, mode) & ~wanted, 0);
+    assert_int_equal(shown & wanted & ~acl_as_mode(new_acl, mode), 0);
+    unsigned left = (wanted >> 6 | wanted >> 3 | wanted) & 7;
+    unsigned taken_from_all = (shown >> 6 | shown >> 3 | shown) & 7 & ~left;
+    for (unsigned user = 0; user < USER_KINDS; user++) {
+        unsigned before = rights_by_acl(acl, old_mode, user);
+        unsigned after = rights_on_linux(new_acl, mode, user);
+        unsigned stated = rights_by_mode(wanted, user) | (wanted & 7);
+        if ((user & (IS_NAMED | IN_NAMED_GROUP)) == 0)
+            assert_int_equal(after, rights_by_mode(wanted, user));
+        assert_int_equal(after & ~(before | stated), 0);
+        assert_int_equal(after & taken_from_all, 0);
+        if (shown & ~wanted & 070)
+            assert_int_equal(after & ~(wanted >> 3 | wanted), 0);
+        if (user & IS_NAMED) /* its entry, which is the second, still denies */
+            assert_int_equal(after & ~acl.data[4 + 8 + 2], 0);
+        bool keeps_rest = ((shown ^ wanted) & 077) == 0 && taken_from_all == 0;
+        bool only_adds = (shown & ~wanted) == 0 && (user & IN_NAMED_GROUP) == 0;
+        if ((user & IS_NAMED) && (keeps_rest || only_adds))
+            assert_int_equal(before & ~after, 0);
+    }
+    blob_unref(&changed);
+}
+
+/* Tries every ACL with one named user and one named group, and every chmod, in two permissions. */
+static void reduced_modes_widen_nothing(void **state)
+{
+    (void)state;
+    for (unsigned n = 0; n < 1 << 10; n++) {
+        struct list_of list =
+            LIST({ACL_USER_OBJ, 3}, {ACL_USER, n & 3}, {ACL_GROUP_OBJ, n >> 2 & 3},
+                 {ACL_GROUP, n >> 4 & 3}, {ACL_MASK, n >> 6 & 3}, {ACL_OTHER, n >> 8 & 3});
+        uint32_t mode = 0;
+        acl_set_access(BYTES(list), &mode);
+        for (unsigned user = 0; user < USER_KINDS; user++)
+            assert_int_equal(rights_by_mode(acl_as_mode(BYTES(list), mode), user) &
+                                 ~rights_by_acl(BYTES(list), mode, user),
+                             0);
+        for (uint32_t wanted = 0; wanted <= 0333; wanted++)
+            if ((wanted & 0444) == 0)
+                check_reduced_chmod(BYTES(list), mode, wanted);
+    }
+}
+
+/* A program creates a file with mode 600 below a default ACL, and then sets the final mode. */
+static void reduced_chmod_of_a_new_file(void **state)
+{
+    (void)state;
+    struct list_of inherited =
+        LIST({ACL_USER_OBJ, 6}, {ACL_USER, 7}, {ACL_GROUP_OBJ, 5}, {ACL_MASK, 0}, {ACL_OTHER, 0});
+    const uint32_t modes[] = {0100600, 0100640, 0100644, 0100664, 0102755};
+    for (size_t i = 0; i < ARRAY_COUNT(modes); i++) {
+        uint32_t mode = modes[i];
+        struct blob *changed = acl_chmod_reduced(BYTES(inherited), 0100600, &mode);
+        assert_int_equal(acl_as_mode(blob_slice(changed), mode), modes[i]);
+        blob_unref(&changed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(mode_follows_list),
                                        cmocka_unit_test(list_follows_mode),
-                                       cmocka_unit_test(new_entries), cmocka_unit_test(no_lists)};
+                                       cmocka_unit_test(new_entries),
+                                       cmocka_unit_test(no_lists),
+                                       cmocka_unit_test(reduced_modes_widen_nothing),
+                                       cmocka_unit_test(reduced_chmod_of_a_new_file)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -139,7 +139,7 @@ static int compare_ids(const void *left, const void *right)
 }
 
 /* Sets attr->st_gid to a group that has all permissions of `mask`, or else to root's, because a
- * mount without ACLs gives the whole mask to the owning group. */
+ * mount of an older release without -o acl gives the whole mask to the owning group. */
 static void choose_group(const struct rights *rights, uint8_t mask, struct stat *attr)
 {
     uint32_t group = ROOT;

@@ -143,13 +143,17 @@ static uint32_t without_set_id(uint32_t mode)
     return mode;
 }
 
-/* Updates the file's access ACL, if it has one, to match its new mode. */
-static void mode_was_set(struct image *image)
+/* Sets the file's mode, and updates its access ACL, if it has one, to match. */
+static void set_mode(struct image *image, const struct change *change)
 {
-    struct slice acl, old = blob_slice(image->xattrs);
-    if (old.size == 0 || xattr_get(old, slice_str(ACL_ACCESS), &acl) < 0)
+    struct slice old = blob_slice(image->xattrs), acl = acl_access_in(old);
+    uint32_t *mode = &image->attributes.mode, old_mode = *mode;
+    *mode = (old_mode & (uint32_t)S_IFMT) | (change->attributes.mode & ~(uint32_t)S_IFMT);
+    if (acl.size == 0)
         return;
-    struct blob *changed = acl_chmod(acl, image->attributes.mode), *xattrs = NULL;
+    struct blob *changed = (change->set & MODE_IS_REDUCED) ? acl_chmod_reduced(acl, old_mode, mode)
+                                                           : acl_chmod(acl, *mode);
+    struct blob *xattrs = NULL;
     int error = xattr_set(old, slice_str(ACL_ACCESS), blob_slice(changed), 0, &xattrs);
     blob_unref(&changed);
     if (error < 0)
@@ -163,7 +167,7 @@ static void set_attributes(struct image *image, const struct change *change)
     struct toystore_attributes *to = &image->attributes;
     const struct toystore_attributes *from = &change->attributes;
     if (change->set & SET_MODE)
-        to->mode = (to->mode & (uint32_t)S_IFMT) | (from->mode & ~(uint32_t)S_IFMT);
+        set_mode(image, change);
     if (change->set & SET_UID)
         to->uid = from->uid;
     if (change->set & SET_GID)
@@ -172,8 +176,6 @@ static void set_attributes(struct image *image, const struct change *change)
         to->atime_ns = from->atime_ns;
     if (change->set & SET_MTIME)
         to->mtime_ns = from->mtime_ns;
-    if (change->set & SET_MODE)
-        mode_was_set(image);
     if (change->set & CLEAR_SET_ID)
         to->mode = without_set_id(to->mode);
     to->ctime_ns = change->time_ns;

@@ -36,7 +36,8 @@ enum {
     CLEAR_SET_GID = 64, /* clear set-gid, as an ACL set by a non-member of the group does */
     /* Of a CHANGE_XATTR that describes the contents: it applies only while the file has the content
      * version, size and mtime in `attributes`, and leaves the ctime alone. */
-    IF_UNWRITTEN = 128
+    IF_UNWRITTEN = 128,
+    MODE_IS_REDUCED = 256 /* with SET_MODE: the caller cannot see the ACL (store/acl.h) */
 };
 
 struct change {

@@ -238,6 +238,7 @@ static bool same_version(const struct seen *a, const struct seen *b)
 void inode_cache_version(struct inode *inode, const struct seen *seen)
 {
     struct fs *fs = inode->fs;
+    reduced_mode_note_version(inode, seen);
     if (seen->brief && !inode->seen.listed && same_version(&inode->seen, seen)) {
         inode->seen.at_ns = seen->at_ns;
         return;

@@ -73,6 +73,7 @@ struct inode {
     bool gone;             /* no known name leads to it any more, or it has none yet */
     bool removed;          /* a directory or open file that a search did not find */
     struct seen seen;
+    uint32_t acl_withheld;     /* mode bits that the ACL in seen's file record withholds */
     struct list valued;        /* in fs->inodes->valued, when seen.value is kept */
     struct content *content;   /* open or with unpublished changes; else NULL */
     uint64_t told;             /* the version whose attributes the kernel has; 0: none */
@@ -236,6 +237,17 @@ void inode_published(struct inode *inode);
 
 /* Sets the ctime of the inode and of its open content, after its names have changed. */
 void inode_names_changed(struct inode *inode, int64_t ctime_ns);
+
+/* ---- inodes/reduced_mode.c ---- */
+
+/* Call it before caching `seen`, whose file record may later be dropped from the cache. */
+void reduced_mode_note_version(struct inode *inode, const struct seen *seen);
+/* The same for a published version, which is cached without its file record. */
+void reduced_mode_note_image(struct inode *inode, const struct image *image);
+/* Returns the mode that callers get for `image`, or with NULL for the inode's cached version. */
+uint32_t inode_shown_mode(const struct inode *inode, const struct image *image);
+/* Returns true if the mode of a listed entry can be shown, although listings have no ACLs. */
+bool reduced_mode_is_listed(const struct fs *fs, const struct seen *seen);
 
 /* ---- inodes/kernel_cache.c ---- */
 

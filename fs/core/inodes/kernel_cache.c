@@ -57,7 +57,7 @@ void inode_stat(const struct inode *inode, struct stat *attr)
         links = 1;
     *attr = (struct stat){
         .st_ino = number_of(inode),
-        .st_mode = from->mode,
+        .st_mode = inode_shown_mode(inode, content ? &content->view : NULL),
         .st_nlink = links,
         .st_uid = from->uid,
         .st_gid = from->gid,

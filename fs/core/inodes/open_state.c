@@ -79,6 +79,7 @@ static void cache_published(struct inode *inode)
         seen.value = blob_new(attributes->size);
         extent_map_copy_bytes(&base->image.extents, 0, seen.value->data, attributes->size);
     }
+    reduced_mode_note_image(inode, &base->image);
     inode_cache_own_put(inode, &seen);
     blob_unref(&seen.value);
 }

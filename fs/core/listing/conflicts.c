@@ -77,10 +77,9 @@ static struct slice entries_of(struct lookup *lookup, const struct toystore_vers
 static struct inode *counterpart(struct lookup *lookup, const struct toystore_version *version)
 {
     struct inode *inode = control_conflicts(lookup->fs, entries_of(lookup, version));
-    struct slice acl = {0};
     if (version->kind != TOYSTORE_DIRECTORY)
         return inode;
-    xattr_get(xattr_of_extra(slice_from(version->extra)), slice_str(ACL_ACCESS), &acl);
+    struct slice acl = acl_access_in(xattr_of_extra(slice_from(version->extra)));
     inode->seen.attributes.uid = version->attributes.uid;
     inode->seen.attributes.gid = version->attributes.gid;
     inode->seen.attributes.mode = S_IFDIR | (acl_as_mode(acl, version->attributes.mode) & 0755);

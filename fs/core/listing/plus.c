@@ -31,7 +31,7 @@ struct inode *dir_inode(const struct dir *dir, const struct dir_entry *entry, un
     const struct seen *seen = &entry->seen;
     struct slice key;
     if (!dir_holds(dir, ms) || seen->kind == TOYSTORE_DIRECTORY || seen->sibling ||
-        seen->kind == TOYSTORE_REFERENCE ||
+        seen->kind == TOYSTORE_REFERENCE || !reduced_mode_is_listed(fs, seen) ||
         name_join(inode_prefix(dir->inode), slice_str(entry->name), &key) < 0)
         return NULL;
     const struct inode *there = inode_at(fs, key);

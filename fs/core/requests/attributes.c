@@ -154,7 +154,7 @@ static struct change change_of(struct fs *fs, const struct stat *attr, unsigned 
     struct change change = {.type = CHANGE_SET};
     int64_t now_ns = fs_wall_ns(fs);
     if (set & FS_SET_MODE)
-        change.set |= SET_MODE;
+        change.set |= SET_MODE | (fs->config.hides_acls ? MODE_IS_REDUCED : 0);
     if (set & FS_SET_UID)
         change.set |= SET_UID;
     if (set & FS_SET_GID)

@@ -2,6 +2,9 @@
  * bytes: tag, permissions, id. Entries are ordered by tag: owner, users, group, groups, mask,
  * others. */
 #include "fs/core/store/acl.h"
+#include "fs/core/store/xattr_list.h"
+
+#include "base/buf.h"
 
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
@@ -23,6 +26,18 @@ static entry entry_at(struct slice acl, size_t index)
     entry raw;
     memcpy(&raw, acl.data + HEAD_SIZE + index * sizeof raw, sizeof raw);
     return (entry){le16toh(raw.e_tag), le16toh(raw.e_perm), le32toh(raw.e_id)};
+}
+
+static void append_entry(struct buf *acl, entry added)
+{
+    entry raw = {htole16(added.e_tag), htole16(added.e_perm), htole32(added.e_id)};
+    buf_append(acl, &raw, sizeof raw);
+}
+
+struct slice acl_access_in(struct slice xattrs)
+{
+    struct slice acl;
+    return xattr_get(xattrs, slice_str(ACL_ACCESS), &acl) == 0 ? acl : slice_of(NULL, 0);
 }
 
 /* Returns true if `tag` may follow the tag `last`, which is NONE for the first entry. */
@@ -166,6 +181,56 @@ uint32_t acl_as_mode(struct slice access_acl, uint32_t mode)
             other &= at.e_perm & mask;
     }
     return (mode & ~(uint32_t)(S_IRWXG | S_IRWXO)) | group << 3 | other;
+}
+
+/* Returns the permissions (0 to 7) that `mode` gives to any of its three classes. */
+static uint32_t of_any_class(uint32_t mode)
+{
+    return (mode >> 6 | mode >> 3 | mode) & S_IRWXO;
+}
+
+/* Returns the mask after a chmod from the reduced mode `shown` to `wanted`. */
+static uint32_t mask_after_chmod(uint32_t mask, uint32_t shown, uint32_t wanted)
+{
+    uint32_t group = wanted >> 3 & S_IRWXO, other = wanted & S_IRWXO, removed = shown & ~wanted;
+    if ((removed & S_IRWXG) || ((removed & S_IRWXO) && group == 0)) /* as in chmod 600 */
+        mask &= group | other;
+    mask &= ~of_any_class(shown) | of_any_class(wanted); /* as in chmod a-w */
+    /* The reduced mode shows for others only what the mask lets named users have too. This also
+     * keeps the mask from being empty, with which Linux would ignore the entries that deny. */
+    return mask | group | (other & ~shown);
+}
+
+struct blob *acl_chmod_reduced(struct slice access_acl, uint32_t old_mode, uint32_t *mode)
+{
+    if (!acl_valid(access_acl) || !has_mask(access_acl))
+        return acl_chmod(access_acl, *mode);
+    uint32_t group = *mode >> 3 & S_IRWXO, other = *mode & S_IRWXO;
+    uint32_t old_mask = old_mode >> 3 & S_IRWXO;
+    uint32_t mask = mask_after_chmod(old_mask, acl_as_mode(access_acl, old_mode), *mode);
+    /* Named entries lose the permissions that the mask gains for the group alone. An entry that
+     * would grant no more than the mode, and denies nothing, is removed instead: without those
+     * permissions it would deny them, and so hide them from the reduced mode. */
+    uint32_t unmasked = mask & ~old_mask & ~other;
+    bool named_keep_more = (old_mask & mask & ~(group & other)) != 0;
+    *mode = (*mode & ~(uint32_t)S_IRWXG) | mask << 3;
+
+    struct buf changed = {0};
+    buf_append(&changed, access_acl.data, HEAD_SIZE);
+    for (size_t i = 0; i < entry_count(access_acl); i++) {
+        entry at = entry_at(access_acl, i);
+        int shift = shift_of(at.e_tag, true);
+        if (shift >= 0)
+            at.e_perm = (uint16_t)(*mode >> shift & S_IRWXO);
+        else if (at.e_tag == ACL_GROUP_OBJ)
+            at.e_perm = (uint16_t)(group | (at.e_perm & ~old_mask & ~mask));
+        else if (unmasked != 0 && !named_keep_more && (mask & ~(uint32_t)at.e_perm) == 0)
+            continue;
+        else
+            at.e_perm &= (uint16_t)~unmasked;
+        append_entry(&changed, at);
+    }
+    return buf_take(&changed);
 }
 
 struct blob *acl_limit(struct slice access_acl, uint32_t mode, uint32_t *wanted)

@@ -1,7 +1,11 @@
 /* acl: POSIX access control lists, in the kernel's format for extended attributes.
  *
  * With -o acl the kernel enforces them. The file system keeps a file's ACL and its permission bits
- * consistent; each function below handles one way in which either changes. */
+ * consistent; each function below handles one way in which either changes.
+ *
+ * Without -o acl the kernel enforces only the mode, whose stored group bits are the ACL's mask.
+ * Such a mount shows the *reduced mode* of acl_as_mode(), and a chmod through it refers to that
+ * mode. */
 #ifndef TOYSTORE_FS_STORE_ACL_H
 #define TOYSTORE_FS_STORE_ACL_H
 
@@ -9,6 +13,9 @@
 
 #define ACL_ACCESS  "system.posix_acl_access"
 #define ACL_DEFAULT "system.posix_acl_default" /* directories only */
+
+/* Returns the ACL_ACCESS in a list of extended attributes (xattr_list.h), or an empty slice. */
+struct slice acl_access_in(struct slice xattrs);
 
 /* Computes the mode and ACL of a new entry. `default_acl` is its directory's ACL_DEFAULT, or empty.
  * `mode` is the requested mode on input and the actual mode on output; the umask applies only
@@ -18,6 +25,14 @@ struct blob *acl_inherit(struct slice default_acl, uint32_t umask, uint32_t *mod
 
 /* Returns a file's ACL_ACCESS after a chmod to `mode`. The caller owns the result. */
 struct blob *acl_chmod(struct slice access_acl, uint32_t mode);
+
+/* Like acl_chmod(), for a caller that has seen only the reduced form of `old_mode`. `mode` is the
+ * requested mode on input, and the mode to store on output. The ACL may lose entries.
+ *
+ * The owner, the group and others get the requested bits. Named users and groups keep their rights,
+ * unless the chmod takes a permission from the group or from everybody, or leaves only the owner
+ * any. They gain no permission that the requested mode, or their entry, withholds from them. */
+struct blob *acl_chmod_reduced(struct slice access_acl, uint32_t old_mode, uint32_t *mode);
 
 /* Updates `mode` to match a new ACL_ACCESS. Returns 1 if the ACL must be stored, 0 if it is
  * equivalent to the mode and the attribute is to be removed, or -EINVAL if it is malformed. */

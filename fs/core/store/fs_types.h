@@ -51,6 +51,7 @@ struct fs_config {
     unsigned timeout_ms;                    /* of one request; 0: FS_TIMEOUT_MS */
     bool asks_always;                       /* the node's cache is off */
     bool show_conflicts;                    /* siblings are listed beside their names */
+    bool hides_acls; /* callers enforce only modes, and so get reduced ones (store/acl.h) */
     /* Returns a report for the control directory, like toystore_report(). NULL: no reports. */
     char *(*report)(void *arg, const char *what);
     /* Invalidates the kernel's cached attributes of a node. NULL: there is no such cache. */

@@ -229,6 +229,7 @@ static void make_fs(struct session *session)
                                .timeout_ms = session->config.timeout_ms,
                                .asks_always = session->config.asks_always,
                                .show_conflicts = session->config.show_conflicts,
+                               .hides_acls = !session->config.acl,
                                .exports = session->config.exports,
                                .delegates = session->config.delegates,
                                .report = report,

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Access control lists: with -o acl they do what they do on a disk, without it they are refused.
+# Access control lists: with -o acl they do what they do on a disk, without it they are refused,
+# and the mode grants no more than they do.
 . "$(dirname "$0")/../lib.sh"
 [ -n "$(awk '$1 <= 1000 && $1 + $3 > 2000' /proc/self/uid_map)" ] ||
     skip "this user namespace has no second user"
@@ -40,4 +41,7 @@ os.setxattr(mine, "user.colour", b"blue")
 assert sorted(os.listxattr(mine)) == ["system.posix_acl_access", "user.colour"], os.listxattr(mine)
 assert os.listxattr(other) == ["user.colour"], os.listxattr(other)
 END_OF_TEST
+
+python3 "$(dirname "$0")/acl_reduced.py" "$work/with" "$work/other" "$(host 1)" ||
+    fail "a mount without -o acl grants more than an ACL, or shows another mode than expected"
 exit 0
