@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "fs/core/inodes/inode.h"
+#include "fs/core/store/acl.h"
 #include "fs_calls.h"
 
 enum { LARGE = 200000 };
@@ -580,6 +581,90 @@ static void a_file_without_a_name_gets_one(void **state)
 
 /* ---- */
 
+/* ---- a mode and its ACL ---- */
+
+/* u::rw, u:1:rw, g::-, m::rw, o::- */
+static const uint8_t shared_acl[] = {2,  0, 0, 0,             /* the version */
+                                     1,  0, 6, 0, 0, 0, 0, 0, /* the owner */
+                                     2,  0, 6, 0, 1, 0, 0, 0, /* a named user */
+                                     4,  0, 0, 0, 0, 0, 0, 0, /* the group */
+                                     16, 0, 6, 0, 0, 0, 0, 0, /* the mask */
+                                     32, 0, 0, 0, 0, 0, 0, 0};
+
+static void share(struct fs *fs, const char *name)
+{
+    fs_setxattr(fs, lookup(fs, name), ACL_ACCESS, slice_of(shared_acl, sizeof shared_acl), 0, keep,
+                NULL);
+    assert_int_equal(ended(), 0);
+}
+
+static mode_t cached_mode(struct fs *fs, uint64_t node)
+{
+    struct stat attr;
+    inode_stat(inode_get(fs, node), &attr);
+    return attr.st_mode & 07777;
+}
+
+static void the_reduced_mode_needs_no_cached_record(void **state)
+{
+    (void)state;
+    b->config.hides_acls = true;
+    put_file(a, "f", "secret");
+    share(a, "f");
+    uint64_t node = lookup(b, "f");
+    assert_int_equal(cached_mode(b, node), 0600);
+    put_file(b, "f", "its publication is cached without the record");
+    assert_null(inode_get(b, node)->seen.value);
+    assert_int_equal(cached_mode(b, node), 0600);
+    fs_setattr(b, node, 0, &(struct stat){.st_mode = 0640}, FS_SET_MODE, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(cached_mode(b, node), 0640);
+    pass_ms(1000);
+    assert_int_equal(cached_mode(a, lookup(a, "f")), 0660);
+}
+
+/* Checks that a mode whose group bits are the mask of `shared_acl` comes with that ACL. */
+static void assert_mask_has_acl(struct fs *fs, uint64_t node)
+{
+    fs_getattr(fs, node, 0, keep, NULL);
+    assert_int_equal(ended(), 0);
+    bool has_mask = (last.answer.attr.st_mode & 0777) == 0660;
+    fs_getxattr(fs, node, ACL_ACCESS, keep, NULL);
+    assert_int_equal(ended(), has_mask ? 0 : -ENODATA);
+}
+
+static void an_open_file_has_the_acl_of_its_mode(void **state)
+{
+    (void)state;
+    put_file(a, "f", "the old version");
+    share(a, "f");
+    uint64_t node = lookup(b, "f"), handle = open_file(b, "f", O_RDONLY);
+    fs_read(b, handle, 0, 1, keep, NULL);
+    assert_int_equal(ended(), 0);
+    fs_setattr(a, lookup(a, "f"), 0, &(struct stat){.st_mode = 0600}, FS_SET_MODE, user, keep,
+               NULL);
+    assert_int_equal(ended(), 0);
+    fs_removexattr(a, lookup(a, "f"), ACL_ACCESS, keep, NULL);
+    assert_int_equal(ended(), 0);
+    put_file(a, "f", "secret");
+    pass_ms(1000);
+    assert_mask_has_acl(b, node);
+    release(b, handle);
+}
+
+static void merged_directories_have_the_acl_of_their_mode(void **state)
+{
+    (void)state;
+    fs_mkdir(a, FS_ROOT, "d", 0700, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    struct double_version *first = double_copy(map_get(&store.versions, slice_str("d")));
+    pass_ms(1000);
+    share(a, "d");
+    first->sibling = double_copy(map_get(&store.versions, slice_str("d")));
+    double_set(&store.versions, slice_str("d"), first);
+    assert_mask_has_acl(b, lookup(b, "d"));
+}
+
 static int begin(void **state)
 {
     (void)state;
@@ -626,6 +711,9 @@ int main(void)
         TEST(a_name_that_is_not_listed_is_listed_again),
         TEST(links_wait_for_the_last_old_member),
         TEST(a_file_without_a_name_gets_one),
+        TEST(the_reduced_mode_needs_no_cached_record),
+        TEST(an_open_file_has_the_acl_of_its_mode),
+        TEST(merged_directories_have_the_acl_of_their_mode),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,8 @@
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/entries/rename_intent.h"
+#include "fs/core/store/acl.h"
+#include "fs/core/store/xattr_list.h"
 
 #include "base/hash.h"
 #include "wire/file_pieces.h"
@@ -178,10 +180,17 @@ static void look_listed(void *arg, bool listed)
         listed_again(looking, 0, NULL);
 }
 
-/* A directory is one, whoever has changed it: what is latest of each holds. */
-static void merge_directories(struct toystore_attributes *merged,
-                              const struct toystore_result *result)
+static struct slice directory_acl(const struct toystore_version *version)
 {
+    return acl_access_in(xattr_of_extra(slice_from(version->extra)));
+}
+
+/* Merges the siblings of a directory into `shown`, which gets the latest of each time, and the
+ * owner, mode and access ACL of the sibling that changed last. With another ACL, or none, the mask
+ * in that mode would give the group too much. */
+static void merge_directories(struct toystore_version *shown, const struct toystore_result *result)
+{
+    struct toystore_attributes *merged = &shown->attributes;
     for (size_t i = 1; i < result->version_count; i++) {
         const struct toystore_attributes *other = &result->versions[i].attributes;
         if (result->versions[i].kind != TOYSTORE_DIRECTORY)
@@ -191,6 +200,8 @@ static void merge_directories(struct toystore_attributes *merged,
             merged->uid = other->uid;
             merged->gid = other->gid;
             merged->ctime_ns = other->ctime_ns;
+            if (!slice_equal(directory_acl(shown), directory_acl(&result->versions[i])))
+                shown->extra = result->versions[i].extra;
         }
         if (other->mtime_ns > merged->mtime_ns)
             merged->mtime_ns = other->mtime_ns;
@@ -310,7 +321,7 @@ static void look_got_name(void *arg, const struct toystore_result *result)
     if (shown.kind == TOYSTORE_DIRECTORY && directory_differs(looking, &shown))
         return;
     if (shown.kind == TOYSTORE_DIRECTORY)
-        merge_directories(&shown.attributes, result);
+        merge_directories(&shown, result);
     take_version(looking, &shown);
 }
 

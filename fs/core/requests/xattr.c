@@ -4,6 +4,7 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/dir_usage.h"
+#include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"
 
 #include <stdlib.h>
@@ -129,7 +130,10 @@ static void xattr_read(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn
     struct xattr_get_op *op = base_alloc(sizeof *op);
     *op = (struct xattr_get_op){inode, name, done, arg};
     inode_hold(inode);
-    if (inode_has_local_state(inode))
+    /* An open file may keep an older version. Its mode is safe only with that version's ACL. */
+    bool is_open_acl = slice_equal(blob_slice(name), slice_str(ACL_ACCESS)) && inode->content &&
+                       inode->content->loaded;
+    if (inode_has_local_state(inode) || is_open_acl)
         xattr_answer(op, 0, blob_slice(inode->content->view.xattrs));
     else if (inode_fresh(inode) &&
              (inode->seen.kind != TOYSTORE_REFERENCE || inode->seen.value != NULL))
