@@ -8,7 +8,6 @@
 
 #include "base/hash.h"
 
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,12 +103,11 @@ bool caller_is_exiting(uint32_t thread)
 
 uint64_t caller_program(uint32_t thread)
 {
-    char path[32], target[PATH_MAX];
-    if (thread == 0 || !proc_matches_pids())
-        return 0;
-    snprintf(path, sizeof path, "%u/exe", thread);
-    ssize_t size = readlinkat(proc_descriptor(), path, target, sizeof target);
-    return size > 0 ? hash64(slice_of(target, (size_t)size)) | 1 : 0;
+    /* Not the link exe, which waits for an exec. Other threads often have names of their own. */
+    char *name = thread_file_read(process_of(thread), "comm");
+    uint64_t hash = name != NULL ? hash64(slice_str(name)) | 1 : 0;
+    free(name);
+    return hash;
 }
 
 int caller_descriptor_inode(uint32_t thread, int fd, uint64_t *ret_inode)

@@ -1,7 +1,8 @@
 /* What /proc says about the thread that made a FUSE request.
  *
  * A request's pid is a thread id. It is 0 if the caller is outside the mount's PID namespace, and
- * /proc may hide a caller whose pid is known. No user of these functions may lose data then. */
+ * /proc may hide a caller whose pid is known. No user of these functions may lose data then.
+ * None of them waits for an exec, so the event loop may call them (proc.h). */
 #ifndef TOYSTORE_FS_MOUNT_CALLER_H
 #define TOYSTORE_FS_MOUNT_CALLER_H
 
@@ -37,7 +38,8 @@ bool caller_has_resumed(struct caller_progress *caller);
 /* Returns true if the kernel is closing the thread's files because it has exited or was killed. */
 bool caller_is_exiting(uint32_t thread);
 
-/* Returns a hash of the path of the thread's executable, or 0 if /proc does not show it. */
+/* Returns a hash of the name of the thread's process, which an exec sets, or 0 if /proc does not
+ * show it. */
 uint64_t caller_program(uint32_t thread);
 /* Gets the inode number of the thread's descriptor `fd`, without a request to its file system.
  * Errors: -EBADF if the descriptor is closed; others if /proc does not show the number, as before

@@ -6,7 +6,7 @@
  *
  *     The opener has closed the copy, and writes.               echo > f
  *     The file is the writer's standard output or error.        { ls; } > f
- *     The writer runs another program than the opener did.      cmd 7> f
+ *     The writer's program has another name than the opener's.  cmd 7> f
  *
  *   A close by a child alone is no sign, because every child closes its inherited descriptors at
  * exec or exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any

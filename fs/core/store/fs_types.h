@@ -79,7 +79,7 @@ struct fs_config {
     bool (*process_has_ended)(uint32_t process);
     /* Returns true if the thread closes its files because it ends. NULL: it never does. */
     bool (*is_exiting)(uint32_t thread);
-    /* Returns a hash of the path of the thread's executable, or 0 if it is unknown. May be NULL. */
+    /* Returns a hash of the name of the thread's program, or 0 if it is unknown. May be NULL. */
     uint64_t (*program_of)(uint32_t thread);
     /* Returns 1 if the thread's descriptor `fd` refers to the file with these attributes, 0 if it
      * does not, and a negative errno if that is unknown. NULL: it is always unknown. */
