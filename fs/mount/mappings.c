@@ -7,14 +7,34 @@
 #include "mount/caller.h"
 #include "mount/proc.h"
 
+#include "base/clock.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 enum { MAPS_BUFFER = 64 << 10 }; /* stdio would otherwise read 1 KiB at a time */
+
+static _Atomic(uint64_t) opening_since_ns; /* 0: the thread is not opening a file of /proc */
+
+bool mappings_is_stalled(void)
+{
+    uint64_t since_ns = opening_since_ns;
+    return since_ns != 0 && clock_ns(CLOCK_MONOTONIC) - since_ns >= MAPPINGS_STALL_MS * 1000000ull;
+}
+
+/* Like proc_fopen_of(), but visible to mappings_is_stalled(). */
+static FILE *open_of_process(uint32_t process, const char *name)
+{
+    opening_since_ns = clock_ns(CLOCK_MONOTONIC);
+    FILE *file = proc_fopen_of(process, name);
+    opening_since_ns = 0;
+    return file;
+}
 
 /* A line of /proc/PID/maps. */
 struct mapping {
@@ -52,12 +72,12 @@ static int open_by_name(const struct mapping *mapping)
 
 static bool write_back(uint32_t process, const struct mapping *mapping)
 {
-    char path[100];
-    snprintf(path, sizeof path, "/proc/%u/map_files/%lx-%lx", process, mapping->first,
-             mapping->end);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0)
-        file = open_by_name(mapping);
+    char name[48];
+    snprintf(name, sizeof name, "map_files/%lx-%lx", mapping->first, mapping->end);
+    FILE *linked = open_of_process(process, name);
+    if (linked != NULL)
+        return fclose(linked) == 0;
+    int file = open_by_name(mapping);
     return file >= 0 && close(file) == 0;
 }
 
@@ -69,7 +89,8 @@ bool mappings_write_back(uint32_t process, unsigned device)
     unsigned long long last = 0; /* a file may be mapped in many pieces */
     if (process == 0 || device == 0)
         return false;
-    FILE *maps = proc_fopen_of(process, "maps");
+    proc_allow_waiting();
+    FILE *maps = open_of_process(process, "maps");
     if (maps == NULL) /* the kernel writes back the mappings of a process that ends */
         return process_has_ended(process);
     setvbuf(maps, NULL, _IOFBF, MAPS_BUFFER);

@@ -11,4 +11,9 @@
  * the process is unknown (0) or cannot be inspected, or a file could not be opened. */
 bool mappings_write_back(uint32_t process, unsigned device);
 
+enum { MAPPINGS_STALL_MS = 100 };
+/* Returns true if mappings_write_back() has been opening one file of /proc for MAPPINGS_STALL_MS,
+ * as it does during an exec of the process. Any thread may call it. */
+bool mappings_is_stalled(void);
+
 #endif

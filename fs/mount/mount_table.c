@@ -7,16 +7,20 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define READ_AGAIN_NS (1000 * 1000000ull)
 
-static void read_mounts(const char *process, mount_entry_fn *each, void *arg)
+static FILE *open_mounts(const char *process)
 {
     char path[300];
     snprintf(path, sizeof path, "%s/mountinfo", process);
-    mountinfo_read(proc_fopen(path), each, arg);
+    return proc_fopen(path);
+}
+
+static void read_mounts(const char *process, mount_entry_fn *each, void *arg)
+{
+    mountinfo_read(open_mounts(process), each, arg);
 }
 
 /* ---- one path ---- */
@@ -131,6 +135,22 @@ static void collect_names(void *arg, const struct mount_entry *mount)
     }
 }
 
+/* Returns true if `seen` lacks the first line of this mountinfo file, and adds it. The line has a
+ * mount id, which no other namespace has. The link ns/mnt would wait for an exec. */
+static bool is_new_namespace(struct map *seen, FILE *mounts)
+{
+    char line[256];
+    ssize_t size = pread(fileno(mounts), line, sizeof line, 0);
+    if (size <= 0)
+        return false;
+    const char *end = memchr(line, '\n', (size_t)size);
+    struct slice key = slice_of(line, end != NULL ? (size_t)(end - line) : (size_t)size);
+    if (map_get(seen, key) != NULL)
+        return false;
+    map_put(seen, key, seen);
+    return true;
+}
+
 /* Calls `each` for every mount in every mount namespace: containers and services have their own.
  * Also calls `each_process`, if it is not NULL, with the name of each process's directory in
  * /proc. */
@@ -138,21 +158,18 @@ static void read_all_mounts(mount_entry_fn *each,
                             void (*each_process)(void *arg, const char *process), void *arg)
 {
     struct map namespaces = {0};
-    DIR *processes = opendir("/proc");
+    DIR *processes = proc_opendir(".");
     const struct dirent *process;
     while (processes && (process = readdir(processes)) != NULL) {
-        char path[300];
-        struct stat found;
-        snprintf(path, sizeof path, "/proc/%s/ns/mnt", process->d_name);
-        if (process->d_name[0] < '0' || process->d_name[0] > '9' || stat(path, &found) != 0)
+        if (process->d_name[0] < '0' || process->d_name[0] > '9')
             continue;
         if (each_process)
             each_process(arg, process->d_name);
-        struct slice namespace = slice_of(&found.st_ino, sizeof found.st_ino);
-        if (map_get(&namespaces, namespace))
-            continue;
-        map_put(&namespaces, namespace, arg);
-        read_mounts(process->d_name, each, arg);
+        FILE *mounts = open_mounts(process->d_name);
+        if (mounts != NULL && is_new_namespace(&namespaces, mounts))
+            mountinfo_read(mounts, each, arg);
+        else if (mounts != NULL)
+            fclose(mounts);
     }
     if (processes)
         closedir(processes);
@@ -200,15 +217,15 @@ static void search_mount(void *arg, const struct mount_entry *mount)
 }
 
 /* Reports the snapshots that contain the working or root directory of `process`. Reading the links
- * in /proc sends no request to any file system, so it cannot hang, as stat(2) could. */
+ * in /proc sends no request to any file system, as stat(2) would, but it waits for an exec. */
 static void search_process(void *arg, const char *process)
 {
     static const char *const links[] = {"cwd", "root"};
     static const char unhashed[] = " (deleted)";
     for (size_t i = 0; i < ARRAY_COUNT(links); i++) {
         char path[300], target[PATH_MAX + 1];
-        snprintf(path, sizeof path, "/proc/%s/%s", process, links[i]);
-        ssize_t size = readlink(path, target, PATH_MAX), suffix = sizeof unhashed - 1;
+        snprintf(path, sizeof path, "%s/%s", process, links[i]);
+        ssize_t size = proc_readlink(path, target, PATH_MAX), suffix = sizeof unhashed - 1;
         if (size > suffix && memcmp(target + size - suffix, unhashed, (size_t)suffix) == 0)
             size -= suffix;
         target[size > 0 ? size : 0] = 0;

@@ -34,7 +34,7 @@ void mounts_free(struct mounts_names *names);
 /* Finds the snapshots that are in use. Calls `found`, perhaps repeatedly, with each name in
  * .toystore/at below which a process has its working or root directory, or which contains the
  * source or target of a mount. A working directory in another toystore mount counts too: its path
- * does not tell the mounts apart. */
+ * does not tell the mounts apart. The calling thread needs proc_allow_waiting(). */
 void mounts_snapshots_in_use(unsigned device, void (*found)(void *arg, struct slice name),
                              void *arg);
 

@@ -1,4 +1,8 @@
-/* Access to /proc that stays correct in containers.
+/* The mount's only access to other processes in /proc.
+ *
+ * Many files of a process, and all its links, wait for its exec, and an exec can wait for this
+ * mount: it closes files and writes mappings back. So a thread may open only the files for which
+ * proc_is_wait_free() holds, unless it has called proc_allow_waiting(). These functions assert it.
  *
  * A thread that has entered another mount namespace (-N) sees that namespace's /proc, which may
  * belong to another PID namespace. These functions use the /proc of the namespace in which the
@@ -8,16 +12,28 @@
 
 #include "base/base.h"
 
+#include <dirent.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 /* Opens /proc. Call it before any thread changes its mount namespace. */
 void proc_prepare(void);
-/* Returns the descriptor that these functions use, or -1. */
+/* Returns the descriptor that these functions use, or -1, for a thread that closes all others. */
 int proc_descriptor(void);
+
+/* Returns true if reading `path`, relative to /proc, takes no lock that an exec holds. */
+bool proc_is_wait_free(const char *path);
+/* Lets the calling thread use all of /proc. The event loop must never wait for that thread, and a
+ * request must stop waiting once the thread has stalled. */
+void proc_allow_waiting(void);
 
 /* Opens `path`, relative to /proc, for reading. Returns -1 or NULL and sets errno on failure. */
 int proc_open(const char *path);
 FILE *proc_fopen(const char *path);
+DIR *proc_opendir(const char *path);
+/* Like readlink(2) and stat(2), for a path relative to /proc. */
+ssize_t proc_readlink(const char *path, char *ret_target, size_t size);
+int proc_stat(const char *path, struct stat *ret);
 
 /* True if /proc numbers processes as FUSE requests do. It does not when it is missing, or when it
  * was inherited from an outer PID namespace; /proc/PID would then describe the wrong process. */

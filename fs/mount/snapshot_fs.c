@@ -10,6 +10,7 @@
 #include "mount/snapshot_fs.h"
 #include "mount/mount_table.h"
 #include "mount/past_view.h"
+#include "mount/proc.h"
 #include "fs/core/handover/handover.h"
 #include "fs/core/store/fs_priv.h"
 
@@ -44,6 +45,8 @@ struct snapshot_fs {
     uint32_t serial;
     unsigned device;
     uint64_t next_scan_ns;
+    uint64_t scan_begun_ns; /* 0: no scan is in progress */
+    struct map found;       /* the names in use; belongs to the scan's thread while that runs */
 };
 
 struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
@@ -89,6 +92,7 @@ static void entry_free(struct snapshot_fs *pasts, struct entry *entry)
 
 void snapshot_fs_free(struct snapshot_fs *pasts)
 {
+    map_free(&pasts->found);
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
         if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
             entry_free(pasts, &pasts->entries[i]);
@@ -98,12 +102,34 @@ void snapshot_fs_free(struct snapshot_fs *pasts)
 
 /* ---- which views are in use ---- */
 
-static void pin(void *arg, struct slice name)
+static void scan_on_name(void *arg, struct slice name)
 {
     struct snapshot_fs *pasts = arg;
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
-        if (pasts->entries[i].view && slice_equal(pasts->entries[i].name, name))
-            pasts->entries[i].pinned = true;
+    map_put(&pasts->found, name, pasts);
+}
+
+/* Runs on the thread of the scans' queue. No request waits for it. */
+static void scan_run(void *arg)
+{
+    struct snapshot_fs *pasts = arg;
+    proc_allow_waiting();
+    mounts_snapshots_in_use(pasts->device, scan_on_name, pasts);
+}
+
+static void scan_on_done(void *arg)
+{
+    struct snapshot_fs *pasts = arg;
+    uint64_t begun_ns = pasts->scan_begun_ns, now_ns = now_ns_of(pasts);
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
+        struct entry *entry = &pasts->entries[i];
+        entry->pinned = entry->view && map_get(&pasts->found, entry->name) != NULL;
+        /* A chdir(2) may still be completing after our last reply. */
+        entry->scanned = begun_ns > entry->used_ns + SECOND / 2;
+    }
+    map_free(&pasts->found);
+    pasts->scan_begun_ns = 0;
+    pasts->next_scan_ns =
+        now_ns + min_u64(max_u64(SCAN_NS, (now_ns - begun_ns) * SCAN_COST), LINGER_NS / 2);
 }
 
 static bool is_open(const struct snapshot_fs *pasts, const struct entry *entry)
@@ -111,7 +137,7 @@ static bool is_open(const struct snapshot_fs *pasts, const struct entry *entry)
     return pasts->is_part || fs_has_open(past_view_fs(entry->view)) || !past_view_idle(entry->view);
 }
 
-static void scan(struct snapshot_fs *pasts)
+static void scan_begin(struct snapshot_fs *pasts, unsigned device, struct invalidate_queue *queue)
 {
     bool needed = false;
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
@@ -121,17 +147,9 @@ static void scan(struct snapshot_fs *pasts)
     }
     if (!needed)
         return;
-    uint64_t begun_ns = now_ns_of(pasts);
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
-        struct entry *entry = &pasts->entries[i];
-        entry->pinned = false;
-        /* A chdir(2) may still be completing after our last reply. */
-        entry->scanned = begun_ns - entry->used_ns > SECOND / 2;
-    }
-    mounts_snapshots_in_use(pasts->device, pin, pasts);
-    uint64_t now_ns = now_ns_of(pasts);
-    pasts->next_scan_ns =
-        now_ns + min_u64(max_u64(SCAN_NS, (now_ns - begun_ns) * SCAN_COST), LINGER_NS / 2);
+    pasts->device = device;
+    pasts->scan_begun_ns = now_ns_of(pasts);
+    invalidate_call(queue, scan_run, scan_on_done, pasts);
 }
 
 static void sweep_entry(struct snapshot_fs *pasts, struct entry *entry, uint64_t now_ns,
@@ -155,14 +173,13 @@ static void sweep_entry(struct snapshot_fs *pasts, struct entry *entry, uint64_t
         entry_free(pasts, entry);
 }
 
-void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device)
+void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device, struct invalidate_queue *scans)
 {
-    pasts->device = device;
     if (pasts->count == 0 || pasts->ending)
         return;
     bool crowded = pasts->count >= VIEWS_CROWDED;
-    if (crowded || now_ns_of(pasts) >= pasts->next_scan_ns)
-        scan(pasts);
+    if (pasts->scan_begun_ns == 0 && (crowded || now_ns_of(pasts) >= pasts->next_scan_ns))
+        scan_begin(pasts, device, scans);
     uint64_t idle_ns = crowded ? 0 : pasts->count >= VIEWS_MANY ? LINGER_NS : IDLE_NS;
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
         if (pasts->entries[i].view)

@@ -4,6 +4,7 @@
 #ifndef TOYSTORE_FS_MOUNT_SNAPSHOT_FS_H
 #define TOYSTORE_FS_MOUNT_SNAPSHOT_FS_H
 
+#include "mount/fuse/invalidate.h"
 #include "mount/fuse/ops.h"
 
 struct snapshot_fs;
@@ -29,8 +30,9 @@ struct past_view *snapshot_fs_view_of(const struct snapshot_fs *pasts, uint64_t 
 void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count);
 
 /* Holds the snapshots that are in use, releases the others, and frees views that have long been
- * idle. Call this about once a second. `device` is the minor device number of the mount. */
-void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device);
+ * idle. Call this about once a second. `device` is the minor device number of the mount. The
+ * thread of `scans` reads /proc, so no request may wait for that queue. */
+void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device, struct invalidate_queue *scans);
 bool snapshot_fs_is_idle(const struct snapshot_fs *pasts); /* see past_view_idle() */
 /* Writes the idle views for a handover, or reads them after the state of the live file system. The
  * next sweep takes their holds. */

@@ -1,10 +1,15 @@
 /* caller: which signals end a thread that waits. */
 #include "mount/caller.h"
+#include "mount/proc.h"
 
+#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -65,9 +70,59 @@ static void real_threads(void **state)
     assert_int_equal(process_parent((uint32_t)getpid()), getppid());
 }
 
+static void *program_of_renamed_thread(void *ret_program)
+{
+    prctl(PR_SET_NAME, "worker");
+    *(uint64_t *)ret_program = caller_program((uint32_t)gettid());
+    return NULL;
+}
+
+static void threads_share_a_program(void **state)
+{
+    (void)state;
+    uint64_t own = caller_program((uint32_t)getpid()), other = 0;
+    pthread_t thread;
+    assert_int_equal(pthread_create(&thread, NULL, program_of_renamed_thread, &other), 0);
+    pthread_join(thread, NULL);
+    assert_int_not_equal(own, 0);
+    assert_int_equal(own, other);
+    assert_int_not_equal(own, caller_program((uint32_t)getppid()));
+    assert_int_equal(caller_program(0), 0);
+}
+
+static bool opening_aborts(const char *path, bool may_wait)
+{
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+        close(STDERR_FILENO);
+        if (may_wait)
+            proc_allow_waiting();
+        proc_open(path);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    return WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT;
+}
+
+static void files_that_wait_for_an_exec_need_permission(void **state)
+{
+    static const char *const waiting[] = {"1/exe",  "1/cwd",  "1/root",  "1/ns/mnt",     "1/fd/1",
+                                          "1/maps", "1/stat", "1/wchan", "1/root/status"};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(waiting); i++) {
+        assert_true(opening_aborts(waiting[i], false));
+        assert_false(opening_aborts(waiting[i], true));
+    }
+    assert_false(opening_aborts("1/status", false));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(fatal_ones), cmocka_unit_test(others),
-                                       cmocka_unit_test(real_threads)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(fatal_ones), cmocka_unit_test(others), cmocka_unit_test(real_threads),
+        cmocka_unit_test(threads_share_a_program),
+        cmocka_unit_test(files_that_wait_for_an_exec_need_permission)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -133,7 +133,8 @@ static void drop_now(void *arg, uint64_t node, uint64_t offset, uint64_t size)
 struct write_back {
     struct session *session;
     uint32_t process;
-    bool complete; /* every mapping of the process was found and written back */
+    bool complete;  /* every mapping of the process was found and written back */
+    uint64_t timer; /* 0: the thread has stalled, and all files are written back instead */
     void (*done)(void *arg);
     void *arg;
 };
@@ -150,10 +151,26 @@ static void write_back_on_done(void *arg)
 {
     struct write_back request = *(struct write_back *)arg;
     free(arg);
+    if (request.timer == 0)
+        return;
+    toystore_cancel(request.session->config.node, request.timer);
     if (request.complete)
         request.done(request.arg);
     else
         fs_write_back_all(request.session->ops.fs, request.done, request.arg);
+}
+
+/* The thread may be waiting for an exec, whose close of a locked file waits for this request. */
+static void write_back_on_timer(void *arg)
+{
+    struct write_back *request = arg;
+    struct session *session = request->session;
+    request->timer = 0;
+    if (mappings_is_stalled())
+        fs_write_back_all(session->ops.fs, request->done, request->arg);
+    else
+        request->timer =
+            toystore_after(session->config.node, MAPPINGS_STALL_MS, write_back_on_timer, request);
 }
 
 static void write_back(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
@@ -163,6 +180,8 @@ static void write_back(void *arg, uint32_t process, uint64_t node, void (*done)(
     struct write_back *request = base_alloc(sizeof *request);
     (void)node; /* it is among the mappings of the process, or among all files */
     *request = (struct write_back){session, process, .done = done, .arg = done_arg};
+    request->timer =
+        toystore_after(session->config.node, MAPPINGS_STALL_MS, write_back_on_timer, request);
     invalidate_call(session->queues[QUEUE_MAPPINGS], write_back_run, write_back_on_done, request);
 }
 
@@ -434,7 +453,7 @@ static void sweep(void *arg)
     if (session->boundary)
         boundary_sweep(session->boundary);
     session_unpark(session); /* a wait may have been parked just after a handover failed */
-    snapshot_fs_sweep(session->ops.pasts, session->device);
+    snapshot_fs_sweep(session->ops.pasts, session->device, session->queues[QUEUE_SCANS]);
     fs_set_free_memory(session->ops.fs, meminfo_available(""));
     if (session->init_answered && !session->read_ahead_set) {
         session->read_ahead_set = true;
@@ -585,7 +604,8 @@ static void refuse_all(struct session *session)
         boundary_refuse_all(session->boundary);
     while (!invalidate_idle(session->queues[QUEUE_PAGES]) ||
            !invalidate_idle(session->queues[QUEUE_DENTRIES]) ||
-           !invalidate_idle(session->queues[QUEUE_MAPPINGS])) {
+           !invalidate_idle(session->queues[QUEUE_MAPPINGS]) ||
+           !invalidate_idle(session->queues[QUEUE_SCANS])) {
         uint8_t answer[PROTOCOL_REFUSAL_SIZE];
         poll(&device, 1, REFUSE_POLL_MS);
         int size = fuse_session_receive_buf(session->fuse, &session->buffer);

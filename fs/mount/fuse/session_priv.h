@@ -18,8 +18,9 @@ struct session_drain {
     char failure[500];     /* "": none */
 };
 
-/* Invalidation queues: for cached pages, for dentries, and for the writeback of shared mappings. */
-enum { QUEUE_PAGES, QUEUE_DENTRIES, QUEUE_MAPPINGS, QUEUE_COUNT };
+/* Invalidation queues: for cached pages, for dentries, for the writeback of shared mappings, and
+ * for the search for snapshots in use. */
+enum { QUEUE_PAGES, QUEUE_DENTRIES, QUEUE_MAPPINGS, QUEUE_SCANS, QUEUE_COUNT };
 
 struct session {
     struct session_config config;

@@ -1,6 +1,7 @@
 /* Reads the watches of one process; see watch_list.h. /proc/PID/fd shows which descriptors are
  * inotify or fanotify instances, and /proc/PID/fdinfo lists the file handle of each watch. */
 #include "mount/notify/watch_list.h"
+#include "mount/proc.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -47,7 +48,7 @@ static void read_instance(struct watch_list *list, const char *path, unsigned de
     char *line = NULL;
     size_t size = 0;
     struct feed_watch watch = {0};
-    FILE *file = fopen(path, "re");
+    FILE *file = proc_fopen(path);
     while (file && getline(&line, &size, file) > 0) {
         if (!watch_list_parse_line(line, device, &watch) || list->count == WATCHES_MAX)
             continue;
@@ -63,8 +64,8 @@ static void read_instance(struct watch_list *list, const char *path, unsigned de
 static enum watch_list_result read_thread(struct watch_list *list, uint32_t thread, unsigned device)
 {
     char path[300], target[32];
-    snprintf(path, sizeof path, "/proc/%u/fd", thread);
-    DIR *files = opendir(path);
+    snprintf(path, sizeof path, "%u/fd", thread);
+    DIR *files = proc_opendir(path);
     if (files == NULL)
         return errno == EACCES ? WATCH_LIST_DENIED : WATCH_LIST_ENDED;
     enum watch_list_result result = WATCH_LIST_ENDED;
@@ -78,7 +79,7 @@ static enum watch_list_result read_thread(struct watch_list *list, uint32_t thre
         if (strcmp(target, "anon_inode:inotify") != 0 &&
             strcmp(target, "anon_inode:[fanotify]") != 0)
             continue;
-        snprintf(path, sizeof path, "/proc/%u/fdinfo/%s", thread, entry->d_name);
+        snprintf(path, sizeof path, "%u/fdinfo/%s", thread, entry->d_name);
         read_instance(list, path, device);
     }
     closedir(files);
@@ -91,8 +92,8 @@ static enum watch_list_result read_thread(struct watch_list *list, uint32_t thre
 static bool is_exiting(uint32_t thread)
 {
     char path[64];
-    snprintf(path, sizeof path, "/proc/%u/statm", thread);
-    FILE *file = fopen(path, "re");
+    snprintf(path, sizeof path, "%u/statm", thread);
+    FILE *file = proc_fopen(path);
     bool exiting = file == NULL || fgetc(file) == '0';
     if (file)
         fclose(file);
@@ -111,11 +112,11 @@ enum watch_list_result watch_list_read(struct watch_list *list, uint32_t process
     char path[64];
     struct stat tasks;
     enum watch_list_result result = read_live_thread(list, process, device);
-    snprintf(path, sizeof path, "/proc/%u/task", process);
-    if (result != WATCH_LIST_ENDED || stat(path, &tasks) != 0 || tasks.st_nlink <= 3)
+    snprintf(path, sizeof path, "%u/task", process);
+    if (result != WATCH_LIST_ENDED || proc_stat(path, &tasks) != 0 || tasks.st_nlink <= 3)
         return result;
     /* The directory has two links plus one per thread: others have outlived the first thread. */
-    DIR *threads = opendir(path);
+    DIR *threads = proc_opendir(path);
     const struct dirent *entry;
     while (threads && result == WATCH_LIST_ENDED && (entry = readdir(threads)) != NULL)
         if (entry->d_name[0] != '.')

@@ -74,7 +74,8 @@ struct watch_scan {
     bool differs, denied;
     int64_t differs_since_ns;
 
-    pthread_mutex_t mutex; /* protects all below */
+    pthread_mutex_t calling; /* held during a callback; setting `ending` needs both mutexes */
+    pthread_mutex_t mutex;   /* protects all below */
     pthread_cond_t changed;
     struct map processes; /* pid -> struct process; only `thread` removes entries */
     struct scan children, full;
@@ -219,7 +220,10 @@ static void process_inspect(struct watch_scan *watchers, struct process *process
     enum watch_list_result result = watch_list_read(&list, process->pid, watchers->config.device);
     if (result == WATCH_LIST_DENIED && !watchers->denied) {
         watchers->denied = true;
-        watchers->config.denied(watchers->config.arg, process->pid);
+        pthread_mutex_lock(&watchers->calling);
+        if (!watchers->ending)
+            watchers->config.denied(watchers->config.arg, process->pid);
+        pthread_mutex_unlock(&watchers->calling);
     }
     pthread_mutex_lock(&watchers->mutex);
     process->inspected_ns = clock_ns(CLOCK_MONOTONIC);
@@ -304,7 +308,7 @@ static void scan_processes(struct watch_scan *watchers, bool full, int64_t since
 {
     struct scanned *all = NULL;
     size_t count = 0;
-    DIR *processes = proc_matches_pids() ? opendir("/proc") : NULL;
+    DIR *processes = proc_matches_pids() ? proc_opendir(".") : NULL;
     const struct dirent *entry;
     while (processes && (entry = readdir(processes)) != NULL) {
         struct scanned now = {.pid = (uint32_t)strtoul(entry->d_name, NULL, 10)};
@@ -387,7 +391,10 @@ static void report(struct watch_scan *watchers)
     }
     watchers->differs = false;
     pthread_mutex_unlock(&watchers->mutex);
-    watchers->config.found(watchers->config.arg, watches, count, watchers->differs_since_ns);
+    pthread_mutex_lock(&watchers->calling);
+    if (!watchers->ending)
+        watchers->config.found(watchers->config.arg, watches, count, watchers->differs_since_ns);
+    pthread_mutex_unlock(&watchers->calling);
     free(watches);
     pthread_mutex_lock(&watchers->mutex);
 }
@@ -415,9 +422,24 @@ static void wait_until(struct watch_scan *watchers, uint64_t at_ns)
         pthread_cond_timedwait(&watchers->changed, &watchers->mutex, &at);
 }
 
+static void watch_scan_destroy(struct watch_scan *watchers)
+{
+    MAP_VALUES (struct process, process, &watchers->processes) {
+        free(process->list.watches);
+        free(process);
+    }
+    map_free(&watchers->processes);
+    free(watchers->scanned);
+    pthread_cond_destroy(&watchers->changed);
+    pthread_mutex_destroy(&watchers->mutex);
+    pthread_mutex_destroy(&watchers->calling);
+    free(watchers);
+}
+
 static void *thread_main(void *arg)
 {
     struct watch_scan *watchers = arg;
+    proc_allow_waiting();
     pthread_mutex_lock(&watchers->mutex);
     if (watchers->config.resumed_ns != 0) { /* that worker may have missed the newest watches */
         watchers->full.since_ns = watchers->config.resumed_ns - (int64_t)FULL_SCAN_NS;
@@ -439,6 +461,7 @@ static void *thread_main(void *arg)
             scan_run(watchers, due_ns == full_ns ? &watchers->full : &watchers->children);
     }
     pthread_mutex_unlock(&watchers->mutex);
+    watch_scan_destroy(watchers);
     return NULL;
 }
 
@@ -448,6 +471,7 @@ int watch_scan_new(const struct watch_scan_config *config, struct watch_scan **r
     pthread_condattr_t monotonic;
     watchers->config = *config;
     pthread_mutex_init(&watchers->mutex, NULL);
+    pthread_mutex_init(&watchers->calling, NULL);
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&watchers->changed, &monotonic);
@@ -457,26 +481,19 @@ int watch_scan_new(const struct watch_scan_config *config, struct watch_scan **r
         *ret_watchers = watchers;
         return 0;
     }
-    pthread_cond_destroy(&watchers->changed);
-    pthread_mutex_destroy(&watchers->mutex);
-    free(watchers);
+    watch_scan_destroy(watchers);
     return -error;
 }
 
+/* The thread frees the state itself. It may be waiting for an exec, which waits for a reply that
+ * only the next worker or the unmount will give. */
 void watch_scan_free(struct watch_scan *watchers)
 {
+    pthread_detach(watchers->thread);
     pthread_mutex_lock(&watchers->mutex);
+    pthread_mutex_lock(&watchers->calling);
     watchers->ending = true;
+    pthread_mutex_unlock(&watchers->calling);
     pthread_cond_signal(&watchers->changed);
     pthread_mutex_unlock(&watchers->mutex);
-    pthread_join(watchers->thread, NULL);
-    MAP_VALUES (struct process, process, &watchers->processes) {
-        free(process->list.watches);
-        free(process);
-    }
-    map_free(&watchers->processes);
-    free(watchers->scanned);
-    pthread_cond_destroy(&watchers->changed);
-    pthread_mutex_destroy(&watchers->mutex);
-    free(watchers);
 }
