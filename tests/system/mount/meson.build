@@ -10,6 +10,7 @@ mount_tests = [
   'dentries',
   'ends',
   'ends_with_many',
+  'exec',
   'failed_calls',
   'failed_changes',
   'finds',
