@@ -62,11 +62,12 @@ uint32_t versions_old(const struct sim *sim)
 void versions_plan(struct sim *sim)
 {
     struct plan *plan = &sim->plan;
-    /* From the protocol version of each release to the newest one. */
+    /* From the protocol version of each release to the newest one, unless that is the same. */
     static const uint32_t released[] = {
-        1, 3, PROTOCOL_PAST, PROTOCOL_SEALS, PROTOCOL_AUDITS, PROTOCOL_WITNESSES};
-    versions_new(sim, released[sim->seed / 16 % ARRAY_COUNT(released)], PROTOCOL_HIGH);
-    if (sim->seed / 16 / ARRAY_COUNT(released) % 4 == 3)
+        1, 3, PROTOCOL_PAST, PROTOCOL_SEALS, PROTOCOL_AUDITS, PROTOCOL_WITNESSES, PROTOCOL_TRASH};
+    size_t count = ARRAY_COUNT(released) - (released[ARRAY_COUNT(released) - 1] == PROTOCOL_HIGH);
+    versions_new(sim, released[sim->seed / 16 % count], PROTOCOL_HIGH);
+    if (sim->seed / 16 / count % 4 == 3)
         sim->versions->hold = HOLD_IN_FORCE;
     plan->gateways = (unsigned)between(sim, 1, 2);
     plan->storing = (unsigned)between(sim, 1, 5);

@@ -1,14 +1,18 @@
-"""Compares S3 buckets with the files bucket-NAME.json of a release's sample (see formats_witness.sh).
+"""Compares S3 buckets with the files bucket-NAME.json of a release's sample (see witness_sample.sh).
 
     bucket_sample.py ADDRESS record BUCKET       prints the bucket in the form of those files
     bucket_sample.py ADDRESS same BUCKET FILE    the bucket has every value that the file has
     bucket_sample.py ADDRESS copy BUCKET FILE    likewise, except for what a backup or a mirror does not carry over
     bucket_sample.py ADDRESS limits BUCKET...    the sample's object locks and access keys still refuse what they did
+    bucket_sample.py ADDRESS directory-locks BUCKET...    likewise, for the locks on directory objects
+    bucket_sample.py ADDRESS listings BUCKET FILE         each query in the file gives the pages that follow it there
+    bucket_sample.py ADDRESS continues BUCKET MARKER      a listing continues behind this deleted version of "report"
 """
 import json
 import sys
 import xml.etree.ElementTree as ElementTree
 from typing import Any
+from urllib.parse import parse_qsl
 
 from json_covers import missing
 from s3client import Client, sha256
@@ -103,12 +107,52 @@ def check_keys(address: str) -> None:
     assert created.headers["x-amz-object-lock-mode"] == "GOVERNANCE", "the default retention is gone"
 
 
+def check_directory_locks(address: str, bucket: str) -> None:
+    admin, bypass = connect(address, "admin"), connect(address, "bypass")
+    for name, status_with_bypass in ("compliance/", 403), ("governance/", 204), ("hidden/", 403), ("from-mount", 403):
+        for client, status in (admin, 403), (bypass, status_with_bypass):
+            client.request("DELETE", f"/{bucket}/{name}", query={"versionId": "null"},
+                           headers={"x-amz-bypass-governance-retention": "true"}).expect(status)
+
+
+def list_pages(client: Client, bucket: str, query: dict[str, str]) -> list[str]:
+    pages = []
+    while True:
+        page = client.request("GET", "/" + bucket, query=query | {"list-type": "2"}).expect(200)
+        pages.append(" ".join(page.texts("Contents/Key") + page.texts("CommonPrefixes/Prefix")))
+        if page.texts("IsTruncated") != ["true"]:
+            return pages
+        query = query | {"continuation-token": page.texts("NextContinuationToken")[0]}
+
+
+def check_listings(address: str, bucket: str, path: str) -> None:
+    with open(path, encoding="utf-8") as file:
+        for query, pages in json.load(file).items():
+            assert list_pages(connect(address, "admin"), bucket, dict(parse_qsl(query))) == pages, query
+
+
+def check_marker(address: str, bucket: str, marker: str) -> None:
+    admin = connect(address, "admin")
+    query = {"versions": "", "prefix": "report", "key-marker": "report", "version-id-marker": marker}
+    bodies = [admin.request("GET", f"/{bucket}/report", query={"versionId": version["VersionId"][0]}).body
+              for version in fetch(admin, "/" + bucket, query)["Version"]]
+    assert bodies == [b"version 2\n", b"version 1\n", b"version 0\n"], bodies
+
+
 def main(address: str, mode: str, *arguments: str) -> str | None:
     if mode == "limits":
         for bucket in arguments:
             check_locks(address, bucket)
         check_keys(address)
         return None
+    if mode == "directory-locks":
+        for bucket in arguments:
+            check_directory_locks(address, bucket)
+        return None
+    if mode == "listings":
+        return check_listings(address, *arguments)
+    if mode == "continues":
+        return check_marker(address, *arguments)
     found = record(connect(address, "admin"), arguments[0])
     if mode == "record":
         json.dump(found, sys.stdout)

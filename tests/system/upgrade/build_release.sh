@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
 # build_release.sh BUILD [PROTOCOL]: builds the three programs of the release with this protocol version from this
-# repository's history, unless BUILD has them already, and prints their directory. PROTOCOL may be "previous"; without
-# it, all releases below are built. Exits with 77 in a checkout without history.
+# repository's history, unless BUILD has them already, and prints their directory. PROTOCOL may be "previous", the
+# last one before PROTOCOL_HIGH. Without it, all releases below are built. Exits with 77 in a checkout without history.
 set -u
 releases=([1]=3154f3d4ad79ea505ce7a4d59224491eb95c9de2 [3]=ce6c5796cbd994caeec3643ffc45588b90342be5
     [4]=d7de0375f6166b0b43cf88bf71710d2be0de7774 [5]=c23a15547469b437c0793d33a3e0af0834fa1368
-    [6]=1b805b21a39527c292e1f039585d590b3e631075 [7]=95fcf4e7156510c3a25f1feaf07cd9724c1484ee)
+    [6]=1b805b21a39527c292e1f039585d590b3e631075 [7]=95fcf4e7156510c3a25f1feaf07cd9724c1484ee
+    [8]=5ca8bd4e500a14e08a18d2bb842ea0b119559cf2)
 if [ $# = 1 ]; then
     for protocol in "${!releases[@]}"; do "$0" "$1" "$protocol" || exit; done
     exit
 fi
-release=${releases[${2/previous/-1}]:?no release has protocol version $2}
 top=$(realpath "$(dirname "$0")/../../..")
+newest=$(sed -n 's/^#define PROTOCOL_HIGH //p' "$top/node/wire/messages.h")
+release=${releases[${2/previous/$((newest - 1))}]:?no release has protocol version $2}
 # shellcheck source=/dev/null
 . "$top/fs/setup.sh"
 directory=$(realpath "$1")/release-${release:0:8}

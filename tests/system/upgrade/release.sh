@@ -17,6 +17,7 @@ ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$new"
 (umask 077 && "$old/toystore" secret >"$secret_file")
 options=(--secret-file "$secret_file" --probe-interval 1000)
 new_protocol=$(sed -n 's/^#define PROTOCOL_HIGH //p' "$here/../../../node/wire/messages.h")
+is_older() { ((old_protocol < new_protocol)); } # not for the last release, until a new feature raises the version
 
 # installed[MACHINE]: the directory of its programs. ts runs the command line of the node's machine.
 installed=([1]=$old [2]=$old [3]=$old [4]=$old [9]=$old)
@@ -179,13 +180,15 @@ install 1 "$new"
 
 stop_clients
 start_clients 3 "$new"
-for i in 1 2 3 4; do wait_for 120 waits_only_for_last $i || die "node $i does not wait for the old mount"; done
+if is_older; then
+    for i in 1 2 3 4; do wait_for 120 waits_only_for_last $i || die "node $i does not wait for the old mount"; done
+fi
 run_jobs waiting 1 # a new sender and an old receiver
 all_write
 cp "$work/journal" "$work/journal.now"
 verify journal.now last/data
 verify journal.waiting last/.toystore/at/waiting/data
-ts 1 status 2>&1 | grep -q 'last runs an older release' || fail "status does not name the old mount"
+! is_older || ts 1 status 2>&1 | grep -q 'last runs an older release' || fail "status does not name the old mount"
 for i in 1 2 3 4; do speaks $i "$old_protocol" || fail "node $i has not waited for the old mount"; done
 
 echo "$SECONDS s: the last old mount ends"
@@ -199,9 +202,11 @@ run_mount far "$new" 9
 for i in 1 2 3 4 9; do wait_for 120 speaks $i "$new_protocol" || die "node $i keeps the old protocol version"; done
 echo "$SECONDS s: protocol version $new_protocol is active"
 all_write
-"$old/toystore" --secret-file "$secret_file" --node "$(host 1)" ls >"$work/refusal" 2>&1 &&
-    fail "the old command line is still served"
-grep -q "protocol version $new_protocol" "$work/refusal" || fail "its refusal gives no reason: $(cat "$work/refusal")"
+if is_older; then
+    "$old/toystore" --secret-file "$secret_file" --node "$(host 1)" ls >"$work/refusal" 2>&1 &&
+        fail "the old command line is still served"
+    grep -q "protocol version $new_protocol" "$work/refusal" || fail "its refusal gives no reason: $(cat "$work/refusal")"
+fi
 wait_for 120 write_coded m3 archive/new || fail "new files are not coded"
 
 # ---- everything is there ----
@@ -222,5 +227,7 @@ for i in 1 9; do
     ts $i losses >/dev/null || fail "node $i records a loss: $(ts $i losses)"
 done
 stop_node 9 || fail "node 9 exits with $?"
-timeout 60 "$old/toystored" --data "$work/d9" --host "$(host 9)" 2>"$work/refusal" && fail "the release opens the new format"
-grep -q 'made by a newer toystore' "$work/refusal" || fail "its refusal of the new format: $(cat "$work/refusal")"
+if is_older; then
+    timeout 60 "$old/toystored" --data "$work/d9" --host "$(host 9)" 2>"$work/refusal" && fail "the release opens the new format"
+    grep -q 'made by a newer toystore' "$work/refusal" || fail "its refusal of the new format: $(cat "$work/refusal")"
+fi

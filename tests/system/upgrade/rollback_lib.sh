@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # Helpers for the tests that alternate between this build, $new, and the previous release, $old.
+# An argument of the test names the protocol version of another release.
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "$0")/../s3/lib.sh"
 here=$(realpath "$(dirname "$0")")
-old=$("$here/build_release.sh" "$BUILD" previous) || exit
+old=$("$here/build_release.sh" "$BUILD" "${1:-previous}") || exit
 new=$work/new
 mkdir "$new" "$work/bin"
 ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$new"

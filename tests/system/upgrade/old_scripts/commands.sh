@@ -81,6 +81,13 @@ if since 7; then
     report rows 'log --last 3'
     report rows 'log --since 2h'
 fi
+if since 8; then
+    report fields upgrade
+    succeeds 'toystore upgrade --finish'
+    rows 'flock "$toy/docs/a" toystore locks'
+    json 'flock "$toy/docs/a" toystore --json locks docs'
+    fails 'toystore resume'
+fi
 # A collection appears in the next reports as a brief movement, so it comes last, and each form has its own cluster.
 json 'toystore --node 127.0.0.11 --json collect'
 fields 'toystore collect'
@@ -162,6 +169,17 @@ if since 7; then
     exact 'toystore restore live.tar rules --lifecycle'
 fi
 since 4 && succeeds 'toystore config history on'
+
+# ---- trees
+if since 8; then
+    exact 'toystore cp t/1 single && toystore cp -r t tree && toystore ls tree'
+    json 'toystore --json cp -r t second'
+    exact 'toystore snapshot copied >/dev/null && toystore cp -r --at copied t third && toystore snapshot --release copied >/dev/null'
+    fails 'toystore cp -r t tree'
+    exact 'toystore rm -r tree'
+    json 'toystore --json rm -r second'
+    succeeds 'toystore rm -r --no-wait --no-snapshot third'
+fi
 
 # ---- mirrors and keys
 if since 5; then

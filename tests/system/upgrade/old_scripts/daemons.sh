@@ -11,6 +11,7 @@ options_at() {
     since 5 && options+=(--disk "$PWD/disk-$1" --advertise "$1" --advertise-rpc-port 3101 --advertise-gossip-port 3100 --expect 1
         --seed "$1:3100" --s3 "$1:9000" --s3-domain s3.example) && mkdir "disk-$1"
     since 6 && options+=(--s3-cert "$PWD/server.pem")
+    since 8 && options+=(--cache-size 32)
 }
 : >empty.conf
 (umask 077 && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -keyout - >server.pem 2>/dev/null)

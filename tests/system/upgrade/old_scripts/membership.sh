@@ -93,3 +93,22 @@ if since 7; then
     exact 'echo text >witness/file && toystore get file'
     end_mount witness
 fi
+
+# A node loses power while another is down. The inode of CLUSTER is part of the boot id.
+if since 8; then
+    end_nodes 61 62 63
+    export node=127.0.0.71
+    run_node 71
+    is_up 71 1
+    for i in 72 73; do run_node $i --seed "$node"; done
+    is_up 71 3
+    exact 'toystore report report.tar.gz && stat -c %a report.tar.gz' # no other cluster may run on this machine
+    stop_node 72
+    toystore put file text
+    kill_node 73
+    cp -a "$work/d73/CLUSTER" . && mv CLUSTER "$work/d73"
+    run_node 73 --seed "$node"
+    offers_resume() { toystore status 2>&1 | grep -q ' resume'; }
+    wait_for 60 offers_resume || die "status does not offer to resume"
+    succeeds 'toystore --node 127.0.0.73 resume'
+fi
