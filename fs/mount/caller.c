@@ -93,6 +93,19 @@ static char *thread_file_read(uint32_t thread, const char *name)
     return NULL;
 }
 
+bool caller_is_in_group(uint32_t thread, uint32_t gid)
+{
+    static const char field[] = "\nGroups:\t";
+    char *status = thread_file_read(thread, "status");
+    char *at = status != NULL ? strstr(status, field) : NULL;
+    bool found = false;
+    if (at != NULL)
+        for (at += sizeof field - 1; !found && *at >= '0' && *at <= '9'; at += *at == ' ')
+            found = strtoul(at, &at, 10) == gid;
+    free(status);
+    return found;
+}
+
 bool caller_is_exiting(uint32_t thread)
 {
     char *status = thread_file_read(thread, "status");

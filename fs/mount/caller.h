@@ -35,6 +35,9 @@ struct caller_progress {
  * or has used CPU time since the first call. */
 bool caller_has_resumed(struct caller_progress *caller);
 
+/* Returns true if /proc shows `gid` among the thread's supplementary groups. */
+bool caller_is_in_group(uint32_t thread, uint32_t gid);
+
 /* Returns true if the kernel is closing the thread's files because it has exited or was killed. */
 bool caller_is_exiting(uint32_t thread);
 

@@ -73,7 +73,7 @@ static int set_attributes(struct vfs_file *file, const struct vfs_attributes *wa
             fits = set_xattr(content, name, value) && fits;
     }
     blob_unref(&all);
-    content_lose_privileges(content, false);
+    content_lose_privileges(content, 0);
     for (size_t i = 0; i < wanted->xattr_count; i++)
         fits = set_xattr(content, wanted->xattrs[i].name, wanted->xattrs[i].value) && fits;
     if (blob_slice(content->view.xattrs).size > 0 && !fs_allows(file->vfs->fs, PROTOCOL_XATTRS))

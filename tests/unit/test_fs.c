@@ -64,7 +64,7 @@ static void all_who_read_a_file_have_its_pages(void **state)
     uint64_t both = open_file(fs, "f", O_RDWR);
     assert_int_equal(last.answer.open & (FS_OPEN_DIRECT | FS_OPEN_KEEP_CACHE), 0);
     assert_int_equal(write_at(fs, writer, 0, " and there", O_APPEND), 0);
-    assert_int_equal(dropped.count, 1);
+    assert_int_equal(dropped.count, 2); /* also before the write, for pages of a mapping */
     assert_int_equal(dropped.node, node);
     assert_int_equal(dropped.offset, 10);
     assert_int_equal(dropped.size, 10);

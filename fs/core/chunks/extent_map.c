@@ -209,13 +209,47 @@ bool extent_map_skip_data(const struct extent_map *map, uint64_t *offset, struct
     }
 }
 
-static bool has_same_bytes(const struct extent *a, const struct extent *b, uint64_t size)
+/* Returns true if `piece` has only zeros in its first `size` bytes, which are in memory. */
+static bool is_zeros(const struct extent *piece, uint64_t size)
 {
-    if (a->segment->chunk.sequence != 0 && b->segment->chunk.sequence != 0)
-        return a->start == b->start && op_equal(&a->segment->chunk, &b->segment->chunk);
-    if (a->segment->data == NULL || b->segment->data == NULL)
-        return false;
-    return memcmp(a->segment->data + a->start, b->segment->data + b->start, size) == 0;
+    const uint8_t *bytes = piece->segment->data + piece->start;
+    return bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0;
+}
+
+/* Compares the first `size` bytes of two pieces, of which holes have no segment. Unless
+ * `reads_chunks`, a chunk is read only to compare it with data that is in no chunk. */
+static bool has_same_bytes(const struct extent *a, const struct extent *b, uint64_t size,
+                           bool reads_chunks, struct segment **ret_missing)
+{
+    const struct extent *pieces[] = {a, b};
+    bool a_is_chunk = a->segment && !op_none(&a->segment->chunk);
+    bool b_is_chunk = b->segment && !op_none(&b->segment->chunk);
+    if (a_is_chunk && b_is_chunk && op_equal(&a->segment->chunk, &b->segment->chunk))
+        return a->start == b->start;
+    if (!reads_chunks && (a_is_chunk || !a->segment) && (b_is_chunk || !b->segment))
+        return !a->segment && !b->segment;
+    for (size_t i = 0; i < ARRAY_COUNT(pieces); i++)
+        if (pieces[i]->segment && pieces[i]->segment->data == NULL) {
+            *ret_missing = pieces[i]->segment;
+            return false;
+        }
+    if (a->segment && b->segment)
+        return memcmp(a->segment->data + a->start, b->segment->data + b->start, size) == 0;
+    return (!a->segment || is_zeros(a, size)) && (!b->segment || is_zeros(b, size));
+}
+
+/* Finds the data or hole at the start of `range`, and its end. Returns false if it needs a page. */
+static bool find_first(const struct extent_map *map, struct file_range range,
+                       struct page_hold *hold, struct extent *ret, uint64_t *ret_end)
+{
+    enum find_result result = extent_map_find(map, range, hold, ret);
+    if (result == FIND_FOUND && ret->offset == range.offset) {
+        *ret_end = end_of(ret);
+    } else {
+        *ret_end = result == FIND_FOUND ? ret->offset : range.end;
+        *ret = (struct extent){0};
+    }
+    return result != FIND_UNKNOWN;
 }
 
 /* Returns how far from the start of `range` both maps show nothing but one shared page. */
@@ -234,21 +268,22 @@ static uint64_t shared_end(const struct extent_map *one, const struct extent_map
 }
 
 bool extent_map_extends(const struct extent_map *longer, const struct extent_map *shorter,
-                        uint64_t size, struct page_hold *hold)
+                        uint64_t size, struct page_hold *hold, struct segment **ret_missing)
 {
-    struct extent a, b;
     for (struct file_range rest = {0, size}; rest.offset < size;) {
-        uint64_t end = shared_end(longer, shorter, rest);
+        struct extent a, b;
+        uint64_t end = shared_end(longer, shorter, rest), b_end;
         if (end > rest.offset) {
             rest.offset = end;
             continue;
         }
-        enum find_result in_shorter = extent_map_find(shorter, rest, hold, &a);
-        enum find_result in_longer = extent_map_find(longer, rest, hold, &b);
-        if (in_shorter != FIND_FOUND || in_longer != FIND_FOUND || a.offset != b.offset ||
-            !has_same_bytes(&a, &b, min_u64(a.size, b.size)))
+        bool in_shorter = find_first(shorter, rest, hold, &a, &end);
+        if (!find_first(longer, rest, hold, &b, &b_end) || !in_shorter)
             return false;
-        rest.offset = a.offset + min_u64(a.size, b.size);
+        end = min_u64(end, b_end);
+        if (!has_same_bytes(&a, &b, end - rest.offset, size <= INLINE_SIZE_MAX, ret_missing))
+            return false;
+        rest.offset = end;
     }
     return true;
 }

@@ -75,10 +75,12 @@ uint64_t extent_map_bytes_in(const struct extent_map *map, struct file_range ran
                              struct page_hold *hold);
 /* Advances `*offset` over contiguous data. Returns false if it has stopped at a missing page. */
 bool extent_map_skip_data(const struct extent_map *map, uint64_t *offset, struct page_hold *hold);
-/* Returns true if `longer` has the same extents as `shorter` below `size`, and `shorter` has data
- * just below `size`. Reads no chunks, so returns false if the data in memory does not prove it. */
+/* Returns true if `longer` has the same bytes as `shorter` below `size`. Different chunks of a
+ * large file count as different bytes. A false result is not final if `hold` lacks pages, or if it
+ * sets
+ * `*ret_missing` to a chunk that must be fetched first. */
 bool extent_map_extends(const struct extent_map *longer, const struct extent_map *shorter,
-                        uint64_t size, struct page_hold *hold);
+                        uint64_t size, struct page_hold *hold, struct segment **ret_missing);
 /* Returns true if all data is in memory, as extent_map_copy_bytes() requires. */
 bool extent_map_in_memory(const struct extent_map *map);
 void extent_map_copy_bytes(const struct extent_map *map, uint64_t offset, uint8_t *to, size_t size);

@@ -74,6 +74,7 @@ void content_unref(struct content *content)
     struct fs *fs = content->fs;
     assert(waitq_empty(&content->waiters) && !content_loading(content));
     fs_cancel_timer(fs, &content->timer);
+    fs_cancel_timer(fs, &content->attributes_timer);
     outbox_sent(fs, content->outbox, content->outbox->unsent);
     outbox_unref(content->outbox);
     list_remove(&content->link);
@@ -336,19 +337,19 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
         close_tail(content);
 }
 
-static void lose_privileges(struct content *content, bool set_id, bool awaited)
+static void lose_privileges(struct content *content, unsigned set_id, bool awaited)
 {
     static const char capability[] = "security.capability";
     if (set_id && (content->view.attributes.mode & (S_ISUID | S_ISGID)))
-        content_change(
-            content, (struct change){.type = CHANGE_SET, .set = CLEAR_SET_ID, .awaited = awaited});
+        content_change(content,
+                       (struct change){.type = CHANGE_SET, .set = set_id, .awaited = awaited});
     if (xattr_has(blob_slice(content->view.xattrs), capability))
         content_change(content, (struct change){.type = CHANGE_XATTR,
                                                 .name = blob_copy(slice_str(capability)),
                                                 .awaited = awaited});
 }
 
-void content_lose_privileges(struct content *content, bool set_id)
+void content_lose_privileges(struct content *content, unsigned set_id)
 {
     lose_privileges(content, set_id, false);
 }
@@ -379,7 +380,7 @@ void content_setattr(struct content *content, struct change change)
     else
         content_change(content, change);
     if (change.type == CHANGE_TRUNCATE || (change.set & (SET_UID | SET_GID)))
-        lose_privileges(content, false, change.awaited);
+        lose_privileges(content, 0, change.awaited);
 }
 
 /* Logs a hole. The range is clipped to the current size, so that it cannot erase later appends. */

@@ -104,6 +104,7 @@ struct content {
     struct waitq waiters;            /* callers waiting for a publication */
     struct list requests;            /* those among them that have passed options */
     uint64_t timer, timer_ns;
+    uint64_t attributes_timer;    /* see content_publish_attributes_later() */
     bool as_record;               /* its versions get a file record, however small they are */
     bool held;                    /* published only when it is flushed */
     struct toystore_op only_over; /* publish only over this version; none: over any */
@@ -228,9 +229,9 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
 /* Begins to upload the last writes, if they are large enough for a chunk of their own. */
 void content_send_tail(struct content *content);
 void content_truncate(struct content *content, uint64_t size);
-/* Removes the file's capabilities and, if `set_id`, its set-id bits, as a write, truncation or
- * chown requires. */
-void content_lose_privileges(struct content *content, bool set_id);
+/* Removes the file's capabilities, and its set-id bits as far as the CLEAR_ bits in `set_id` say.
+ * A write, truncation or chown requires that. */
+void content_lose_privileges(struct content *content, unsigned set_id);
 /* Logs a truncation, chmod, chown, utimes or setxattr, and applies it to the view. A truncation or
  * chown also removes the file's capabilities. */
 void content_setattr(struct content *content, struct change change);
@@ -326,6 +327,12 @@ void content_hold(struct content *content, struct toystore_op only_over);
  * extended attribute `name`, which must outlive the content. */
 void content_require_xattr(struct content *content, const char *name);
 void content_publish_later(struct content *content, unsigned ms);
+/* Publishes the logged changes of mode, owner, ACL and times, and calls `done` (may be NULL). While
+ * the contents are being replaced, these changes are applied to the published contents, and no
+ * publication may be in progress. Otherwise this is content_publish(). */
+void content_publish_attributes(struct content *content, waitq_fn *done, void *arg);
+/* Does the same after ATTRIBUTES_DELAY_MS, unless a publication has begun by then. */
+void content_publish_attributes_later(struct content *content);
 /* Reports to the cluster's record of losses that acknowledged changes were dropped with `error`. */
 void content_report_loss(struct content *content, int error);
 /* Returns true if the file is open here with a version read before `before_ns`, so that it may

@@ -21,7 +21,11 @@ struct loading {
     struct file_record record;
     struct page_hold pages; /* that the comparison with the current version needs */
     bool append_only;       /* use the version only if it appends to the current one */
+    unsigned fetches;       /* of chunks, for that comparison */
 };
+
+/* An append moves the patches of a file record into at most two chunks. */
+enum { COMPARED_CHUNKS_MAX = 8 };
 
 /* Returns true if the base already contains the frozen changes. A record that was made from the
  * same version as the one we have put is built on ours. */
@@ -35,6 +39,10 @@ static bool includes_frozen(const struct publication *publication)
 static void install_version(struct loading *loading)
 {
     struct content *content = loading->content;
+    /* The local changes now follow that version. A publication restamps its own. */
+    if (!content->publication &&
+        content->base.image.attributes.mtime_ns != loading->next.image.attributes.mtime_ns)
+        changes_restamp(&content->log, content->log.count, fs_wall_ns(content->fs));
     published_free(&content->base);
     content->base = loading->next;
     if (loading->key != hash64(content->key)) /* the version was read under another name */
@@ -60,17 +68,36 @@ static void load_on_compared_pages(void *arg, int error)
     load_end(loading, error == -ESTALE ? 0 : error);
 }
 
+/* A chunk that cannot be read proves no append. */
+static void load_on_compared_chunk(void *arg, int error)
+{
+    struct loading *loading = arg;
+    loading->fetches = error < 0 ? COMPARED_CHUNKS_MAX : loading->fetches + 1;
+    load_end(loading, 0);
+}
+
+static bool only_appends(struct loading *loading, struct segment **ret_missing)
+{
+    const struct image *current = &loading->content->base.image, *next = &loading->next.image;
+    return next->attributes.size >= current->attributes.size &&
+           extent_map_extends(&next->extents, &current->extents, current->attributes.size,
+                              &loading->pages, ret_missing);
+}
+
 static void load_end(void *arg, int error)
 {
     struct loading *loading = arg;
     struct content *content = loading->content;
-    bool keep_current =
-        content->loaded && error == 0 &&
-        (content_nameless(content) || /* the view is the only copy */
-         (loading->append_only &&
-          !image_extends(&loading->next.image, &content->base.image, &loading->pages)));
+    struct segment *missing = NULL;
+    bool keep_current = content->loaded && error == 0 &&
+                        (content_nameless(content) || /* the view is the only copy */
+                         (loading->append_only && !only_appends(loading, &missing)));
     if (page_hold_lacks(&loading->pages)) {
         page_hold_fetch(&loading->pages, load_on_compared_pages, loading);
+        return;
+    }
+    if (missing != NULL && loading->fetches < COMPARED_CHUNKS_MAX) {
+        segment_fetch(content->fs, missing, load_on_compared_chunk, loading);
         return;
     }
     page_hold_free(&loading->pages);
@@ -234,7 +261,7 @@ static void revalidate_step(struct revalidation *revalidation)
              (content_nameless(content) || older || content_matches(content, seen)))
         revalidate_end(revalidation, 0);
     else if (content->publication)
-        content_publish(content, revalidate_on_base_changed, revalidation);
+        content_wait_published(content, revalidate_on_base_changed, revalidation);
     else if (seen->at_ns < content->put_ns) /* the read may predate our put */
         dentry_read(content->fs, content->key, revalidate_on_entry_read, revalidation);
     else

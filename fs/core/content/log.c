@@ -87,10 +87,39 @@ bool changes_only_empty(const struct changes *changes)
     for (size_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
         bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
-        if (!empties && !(change->type == CHANGE_SET && change->set == CLEAR_SET_ID))
+        unsigned set = change->set & ~(unsigned)(CLEAR_SET_ID | CLEAR_SET_GID);
+        if (!empties && !(change->type == CHANGE_SET && set == 0))
             return false;
     }
     return true;
+}
+
+bool change_is_of_attributes(const struct change *change)
+{
+    return change->type == CHANGE_SET ||
+           (change->type == CHANGE_XATTR &&
+            slice_equal(blob_slice(change->name), slice_str(ACL_ACCESS)));
+}
+
+size_t changes_hoist_attributes(struct changes *changes)
+{
+    struct changes hoisted = {0};
+    for (size_t i = 0; i < changes->count; i++) {
+        struct change *change = &changes->items[i];
+        if (!change_is_of_attributes(change))
+            continue;
+        changes_add(&hoisted, *change, 0);
+        *change = (struct change){.type = CHANGE_SET,
+                                  .set = change->type == CHANGE_SET ? change->set & SET_MTIME : 0,
+                                  .attributes = change->attributes,
+                                  .time_ns = change->time_ns};
+    }
+    size_t count = hoisted.count;
+    for (size_t i = 0; i < changes->count; i++)
+        changes_add(&hoisted, changes->items[i], hoisted.count);
+    free(changes->items);
+    *changes = hoisted;
+    return count;
 }
 
 void changes_free(struct changes *changes)
@@ -178,6 +207,8 @@ static void set_attributes(struct image *image, const struct change *change)
         to->mtime_ns = from->mtime_ns;
     if (change->set & CLEAR_SET_ID)
         to->mode = without_set_id(to->mode);
+    if (change->set & CLEAR_SET_GID)
+        to->mode &= ~(uint32_t)S_ISGID;
     to->ctime_ns = change->time_ns;
 }
 
@@ -259,6 +290,25 @@ void image_apply(struct image *image, const struct change *change)
     }
 }
 
+bool change_restricts(const struct change *change, const struct image *image)
+{
+    if (!change_is_of_attributes(change))
+        return false;
+    struct image after = {.attributes = image->attributes, .xattrs = blob_ref(image->xattrs)};
+    image_apply(&after, change);
+    const struct toystore_attributes *from = &image->attributes, *to = &after.attributes;
+    uint32_t owner = from->mode >> 6 & 7, group = from->mode >> 3 & 7, other = from->mode & 7;
+    struct slice acl = acl_access_in(blob_slice(image->xattrs));
+    /* Root keeps its access without owning the file, but the new owner gets the owner's bits. */
+    bool restricts =
+        (from->mode & ~to->mode) != 0 ||
+        (to->uid != from->uid && (from->uid != 0 || ((group | other) & ~owner) != 0)) ||
+        (to->gid != from->gid && (acl.size > 0 || group != other)) ||
+        !slice_equal(acl, acl_access_in(blob_slice(after.xattrs)));
+    image_free(&after);
+    return restricts;
+}
+
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to)
 {
     for (size_t i = from; i < to; i++)
@@ -277,10 +327,4 @@ void image_free(struct image *image)
 {
     extent_map_free(&image->extents);
     blob_unref(&image->xattrs);
-}
-
-bool image_extends(const struct image *longer, const struct image *shorter, struct page_hold *hold)
-{
-    return longer->attributes.size >= shorter->attributes.size &&
-           extent_map_extends(&longer->extents, &shorter->extents, shorter->attributes.size, hold);
 }

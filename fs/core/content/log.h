@@ -33,7 +33,7 @@ enum {
     SET_ATIME = 8,
     SET_MTIME = 16,
     CLEAR_SET_ID = 32,  /* clear set-id bits, as a write by an ordinary user does */
-    CLEAR_SET_GID = 64, /* clear set-gid, as an ACL set by a non-member of the group does */
+    CLEAR_SET_GID = 64, /* clear set-gid, as a change by a non-member of the group does */
     /* Of a CHANGE_XATTR that describes the contents: it applies only while the file has the content
      * version, size and mtime in `attributes`, and leaves the ctime alone. */
     IF_UNWRITTEN = 128,
@@ -77,12 +77,17 @@ void changes_restamp(struct changes *changes, size_t count, int64_t now_ns);
 /* Returns true if the changes do nothing but truncate the file to 0 bytes and clear set-id bits. */
 bool changes_only_empty(const struct changes *changes);
 
+/* Returns true for a change of mode, owner, access ACL or times. */
+bool change_is_of_attributes(const struct change *change);
+/* Moves the changes of attributes to the front of the log, and returns their number. Each leaves
+ * its mtime and ctime in its old place, where they override those of earlier writes. */
+size_t changes_hoist_attributes(struct changes *changes);
+/* Returns true if the change may take a permission away from some user of `image`. */
+bool change_restricts(const struct change *change, const struct image *image);
+
 void image_apply(struct image *image, const struct change *change);
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to);
 void image_copy(struct image *to, const struct image *from); /* `to` is replaced */
 void image_free(struct image *image);
-/* Returns true if `longer` begins with all the data of `shorter`. Reads no chunks, so returns false
- * if the data in memory does not prove it. That is final unless `hold` lacks pages. */
-bool image_extends(const struct image *longer, const struct image *shorter, struct page_hold *hold);
 
 #endif

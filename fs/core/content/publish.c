@@ -16,7 +16,7 @@ enum { LOGGED_CHANGES_MAX = 128 << 10, LOG_CHECK_FRACTION = 128 };
 
 #define LOSS_EVERY_NS (10 * 1000000000ull)
 
-static void publication_begin(struct content *content);
+static void publication_begin(struct content *content, enum publish_scope scope);
 
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg)
 {
@@ -28,7 +28,7 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
     }
     waitq_add_upto(&content->waiters, content->logged, done, arg);
     if (!content->publication)
-        publication_begin(content);
+        publication_begin(content, PUBLISH_ALL);
 }
 
 void content_wait_published(struct content *content, waitq_fn *done, void *arg)
@@ -107,6 +107,7 @@ void content_hold(struct content *content, struct toystore_op only_over)
     content->held = true;
     content->only_over = only_over;
     fs_cancel_timer(content->fs, &content->timer);
+    fs_cancel_timer(content->fs, &content->attributes_timer);
 }
 
 void content_require_xattr(struct content *content, const char *name)
@@ -123,6 +124,44 @@ void content_publish_later(struct content *content, unsigned ms)
     fs_cancel_timer(content->fs, &content->timer);
     content->timer_ns = due_ns;
     content->timer = face->after(face->arg, ms, publish_due, content);
+}
+
+void content_publish_attributes(struct content *content, waitq_fn *done, void *arg)
+{
+    if (!content->replacing || !content_dirty(content)) {
+        content_publish(content, done, arg);
+        return;
+    }
+    assert(content->publication == NULL);
+    waitq_add(&content->waiters, done, arg);
+    publication_begin(content, PUBLISH_ATTRIBUTES);
+}
+
+static void attributes_on_turn(void *arg, int error)
+{
+    struct content *content = arg;
+    (void)error; /* reported to the writers */
+    if (content->publication) {
+        content_wait_published(content, attributes_on_turn, content);
+        return;
+    }
+    content_publish_attributes(content, NULL, NULL);
+    content_unref(content);
+}
+
+static void attributes_on_timer(void *arg)
+{
+    struct content *content = arg;
+    content->attributes_timer = 0;
+    attributes_on_turn(content_ref(content), 0);
+}
+
+void content_publish_attributes_later(struct content *content)
+{
+    struct store_face *face = &content->fs->face;
+    if (!content->held && content->attributes_timer == 0)
+        content->attributes_timer =
+            face->after(face->arg, ATTRIBUTES_DELAY_MS, attributes_on_timer, content);
 }
 
 /* ---- the first step and the last ---- */
@@ -261,6 +300,16 @@ static void keep(struct content *content, int error)
     outbox_sent(content->fs, content->outbox, bytes);
 }
 
+/* Leaves the changes of attributes to the publication of the data, except those whose callers get
+ * the error now. They can be applied twice. */
+static void keep_attributes(struct content *content)
+{
+    size_t bytes;
+    changes_take_back(&content->log, content->frozen, &bytes);
+    content->frozen = 0;
+    content_rebase(content);
+}
+
 /* Gives a new file another FILEID after a put with an unknown outcome. If that put was applied,
  * another mount may have renamed the file since, so later writes go to a separate file. */
 static void is_another(struct content *content)
@@ -313,7 +362,9 @@ static bool end_failed(struct publication *publication, int error)
     bool keeps = is_passing(error) && !publication->last_try && !shared && content_keeps(content);
     for (size_t i = 0; keeps && !op_none(&publication->put_record) && i < content->frozen; i++)
         content->log.items[i].recorded_from = publication->put_record_from;
-    if (keeps)
+    if (publication->scope == PUBLISH_ATTRIBUTES)
+        keep_attributes(content);
+    else if (keeps)
         keep(content, error);
     else
         give_up(publication, error);
@@ -389,7 +440,7 @@ static void publication_done(struct publication *publication)
     waitq_wake_upto(&content->waiters, upto, error);
     content->unlocking = content->unlocking && !waitq_empty(&content->waiters);
     if (!content->publication && !waitq_empty(&content->waiters))
-        publication_begin(content);
+        publication_begin(content, PUBLISH_ALL);
     else if (!content->publication && content_dirty(content) && content->writers > 0)
         content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     content_unref(content);
@@ -398,20 +449,39 @@ static void publication_done(struct publication *publication)
 
 /* ---- beginning ---- */
 
+static void freeze_all(struct publication *publication)
+{
+    struct content *content = publication->content;
+    publication->upto = content->logged;
+    content->frozen = content->log.count;
+    pack_frozen(content);
+    fs_cancel_timer(content->fs, &content->timer);
+    image_copy(&publication->target, &content->view);
+    content->outbox->failed = 0;
+}
+
+static void freeze_attributes(struct publication *publication)
+{
+    struct content *content = publication->content;
+    publication->upto = content->published;
+    content->frozen = changes_hoist_attributes(&content->log);
+    image_copy(&publication->target, &content->base.image);
+    image_replay(&publication->target, &content->log, 0, content->frozen);
+}
+
 static void freeze_log(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     struct content *content = publication->content;
-    publication->upto = content->logged;
     publication->was_born = content->base.born;
     publication->from_ns = fs_now_ns(fs);
     publication->until_ns = publication->from_ns + (uint64_t)fs->config.timeout_ms * 1000000;
-    content->frozen = content->log.count;
-    pack_frozen(content);
-    fs_cancel_timer(content->fs, &content->timer);
     publication->mtime_ns = content->base.image.attributes.mtime_ns;
-    image_copy(&publication->target, &content->view);
-    content->outbox->failed = 0;
+    fs_cancel_timer(fs, &content->attributes_timer);
+    if (publication->scope == PUBLISH_ALL)
+        freeze_all(publication);
+    else
+        freeze_attributes(publication);
     publish_next(publication, PUBLISH_PREPARE);
 }
 
@@ -455,10 +525,11 @@ static void publication_wait(struct publication *publication)
         freeze_log(publication);
 }
 
-static void publication_begin(struct content *content)
+static void publication_begin(struct content *content, enum publish_scope scope)
 {
     struct publication *publication = base_alloc(sizeof *publication);
-    *publication = (struct publication){.fs = content->fs, .content = content_ref(content)};
+    *publication =
+        (struct publication){.scope = scope, .fs = content->fs, .content = content_ref(content)};
     content->publication = publication;
     publish_next(publication, PUBLISH_WAIT);
 }

@@ -57,9 +57,16 @@ typedef void publish_step_fn(struct publication *publication);
     S(DONE, publication_done, 0)
 enum publish_step { PUBLISH_STATES(OPERATION_ENUM) };
 
+/* The changes that a publication takes from the log. */
+enum publish_scope {
+    PUBLISH_ALL,
+    PUBLISH_ATTRIBUTES /* they overtake the others, so no change counts as published by it */
+};
+
 /* One publication: applies the changes that were logged before it began to the newest version. */
 struct publication {
     uint8_t state; /* enum publish_step */
+    enum publish_scope scope;
     struct fs *fs;
     struct content *content; /* a reference */
     struct image target;     /* the version to publish */

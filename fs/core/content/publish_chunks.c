@@ -157,6 +157,7 @@ void publish_compact(struct publication *publication)
     publication->transfer_ns = fs_clock_ns(publication->fs);
     /* While the entry is pending, the garbage of an earlier put may already be on its way out. */
     if (content->base.name_pending || publication->replaced_ns != 0 ||
+        publication->scope == PUBLISH_ATTRIBUTES ||
         !compaction_run(&publication->compaction, publication->fs, &input, compact_on_done,
                         publication))
         publish_next(publication, PUBLISH_GARBAGE);

@@ -241,7 +241,8 @@ static void handle_state(struct state_io *io, struct handle *handle)
     if (has_content && state_require(io, inode->content != NULL && inode->content->loaded)) {
         handle->content = content_ref(inode->content);
         content_count_handles(handle->content, handle_writable(handle), handle->reading);
-        inode->paged_opens += !handle->direct;
+        handle_count_paged(handle, 1);
+        inode->kernel.size = handle->content->view.attributes.size;
     }
 }
 

@@ -55,7 +55,11 @@ void inode_count_lookup(struct inode *inode)
     size_t limit = fs->config.known_max ? fs->config.known_max : FS_KNOWN_MAX;
     if (fs->config.exports && inode->lookups == 0)
         inode_assign_persistent_id(inode);
-    inode->lookups++;
+    if (inode->lookups++ == 0) { /* the kernel creates its inode from this reply */
+        struct stat attr;
+        inode_stat(inode, &attr);
+        inode_note_resized(inode, (uint64_t)attr.st_size);
+    }
     if (!fs->config.forget || inode->control || inode->seen.kind == TOYSTORE_DIRECTORY)
         return;
     if (list_linked(&inode->known))

@@ -20,13 +20,25 @@ struct handle *handle_get(const struct fs *fs, uint64_t id)
     return pool_get(&fs->inodes->handles, id);
 }
 
+void handle_count_paged(const struct handle *handle, int count)
+{
+    struct inode *inode = handle->inode;
+    if (handle->direct)
+        return;
+    inode->paged_opens += (unsigned)count;
+    if ((handle->flags & O_ACCMODE) == O_RDWR)
+        inode->mappers += (unsigned)count;
+    if (count < 0) /* its open has returned */
+        inode->kernel.is_emptying = false;
+}
+
 void handle_free(struct fs *fs, struct handle *handle)
 {
     struct inode *inode = handle->inode;
     struct content *content = handle->content;
     if (content) {
         content_count_handles(content, -handle_writable(handle), -handle->reading);
-        inode->paged_opens -= !handle->direct;
+        handle_count_paged(handle, -1);
         content_unref(content);
     }
     if (inode->control == CONTROL_REPORT && handle->text && --inode->report_opens == 0)

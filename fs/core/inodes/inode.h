@@ -45,6 +45,18 @@ struct found_by {
     uint64_t at_ns;
 };
 
+/* What the kernel has of a regular file. It discards a reply with attributes that has raced with a
+ * write, a notification or another reply, and does not report that. */
+struct kernel_copy {
+    uint64_t size;        /* its size, unless it has discarded a reply unexpectedly */
+    uint64_t size_min;    /* a certain lower bound of its size */
+    uint64_t access;      /* a hash of its mode, owner and group; 0: unknown */
+    uint64_t acl;         /* a hash of the access ACL that it last asked for; 0: none */
+    uint64_t notified_ns; /* when the last notification ended */
+    bool is_emptying;     /* the first open discards the pages, and may not have done so yet */
+    struct kernel_refresh *refresh; /* in progress; NULL: none */
+};
+
 /* A key that leads to an inode. */
 struct name {
     struct list link;
@@ -84,7 +96,9 @@ struct inode {
     bool shown;           /* the last lookup at `told_at` returned this inode */
     uint64_t pages;       /* the version in the kernel's page cache; 0: unknown */
     unsigned paged_opens; /* handles that use the page cache */
+    unsigned mappers;     /* those among them that allow a writable mapping */
     unsigned dropping;    /* page cache invalidations in progress */
+    struct kernel_copy kernel;
     struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
     int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
     enum control control;
@@ -98,7 +112,7 @@ struct inode {
 };
 
 /* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
-enum { RETRIES = 16 };
+enum { RETRIES = 256 };
 struct open_retry {
     uint32_t thread;
     uint64_t until_ns;
@@ -123,6 +137,8 @@ struct inodes {
     size_t known_count;
     struct list valued; /* inodes that cache their value */
     size_t valued_bytes;
+    struct list attr_grants; /* oldest first (attr_lease.c) */
+    size_t attr_grant_count;
     struct open_retry retries[RETRIES]; /* indexed by thread id (requests/open.c) */
 };
 
@@ -226,10 +242,13 @@ bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
 /* Returns true if the loaded content takes precedence over the store: it has unpublished changes,
  * is being published, or has lost its name. */
 bool inode_has_local_state(const struct inode *inode);
+/* Returns true if the file has local state, but its changes may be replayed on a newer version. */
+bool inode_may_rebase(const struct inode *inode);
+enum version_asker { ASKER_READS, ASKER_STATS }; /* a read or seek on a handle; a stat or lookup */
 /* Switches an open file to the newest version, `seen`. Unless that version only appends, the switch
  * requires that no reader is in the middle of the old one, because the kernel has read ahead.
  * `done` may run synchronously. An error changes nothing. */
-void inode_switch_version(struct inode *inode, const struct seen *seen,
+void inode_switch_version(struct inode *inode, const struct seen *seen, enum version_asker asker,
                           void (*done)(void *arg, int error), void *arg);
 
 /* Updates the inode's cached version after its content was published. */
@@ -256,7 +275,7 @@ uint64_t inode_stored(const struct inode *inode);
 
 void inode_stat(const struct inode *inode, struct stat *attr);
 /* Fills `attr` for a reply to the kernel, which caches attributes briefly, and records the version
- * for inode_invalidate_attr(). */
+ * for inode_check_attr(). */
 void inode_reply_attr(struct inode *inode, struct stat *attr);
 /* Like inode_reply_attr(), but reports the earlier link count if the request arrived, at
  * `asked_ns`, before the reply to this mount's last unlink of a hard link. */
@@ -265,8 +284,19 @@ void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat 
 /* Answers a request with the inode's node id and attributes, and counts that as a lookup. */
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg);
 
-/* Invalidates the kernel's cached attributes if they are not those of the current version. */
+/* These record that the kernel sets its size of the file to `size`, or raises it to `end`. */
+void inode_note_resized(struct inode *inode, uint64_t size);
+void inode_note_extended(struct inode *inode, uint64_t end);
+/* Records the access ACL, possibly empty, that the kernel gets for its permission checks. */
+void inode_note_acl(struct inode *inode, struct slice acl);
+/* Returns true if the kernel has checked an open against another mode, owner or ACL than the
+ * loaded file has, or, with `needs_size`, takes the file for longer. Only a reply corrects that. */
+bool inode_is_misjudged(const struct inode *inode, bool needs_size);
+
+/* Invalidates the kernel's cached attributes. */
 void inode_invalidate_attr(struct inode *inode);
+/* At an open: invalidates them unless they are of the current version, and under a lease. */
+void inode_check_attr(struct inode *inode);
 /* Invalidates a range of the kernel's page cache (size 0: to the end). Calls `done` (may be NULL)
  * when the pages are gone, possibly synchronously. */
 void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void (*done)(void *arg),
@@ -278,8 +308,32 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
  * reply. */
 void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsigned wait_ms,
                        void (*done)(void *arg), void *arg);
-/* Calls `done` when all earlier page invalidations have completed, possibly synchronously. */
+/* Calls `done` when all earlier page invalidations and refreshes have completed, possibly
+ * synchronously. */
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg);
+
+/* ---- inodes/kernel_refresh.c. Each `done` gets 0, possibly synchronously. A request that holds a
+ * page lock, or blocks writeback, must not wait: a cached write, a read, a truncation. ---- */
+enum refresh_cause { REFRESH_BEFORE_REPLY, REFRESH_IN_BACKGROUND }; /* a reply with attributes */
+/* Starts to bring the kernel's pages and size up to the view of the loaded content. */
+void inode_refresh_kernel(struct inode *inode, enum refresh_cause cause);
+/* Calls `done` when the refreshes so far have ended. */
+void inode_wait_refreshed(struct inode *inode, waitq_fn *done, void *arg);
+/* Calls `done` when a LOOKUP or GETATTR may be answered. */
+void inode_refresh_for_attr(struct inode *inode, waitq_fn *done, void *arg);
+/* Calls `done` when the kernel's size covers the loaded content, and no refresh is left. */
+void inode_refresh_for_open(struct inode *inode, waitq_fn *done, void *arg);
+
+/* ---- inodes/attr_lease.c ---- */
+/* Returns true if no other mount can have changed the version that the inode shows. */
+bool inode_is_leased(const struct inode *inode);
+/* Like inode_fresh(), for an open or a GETATTR, which need not follow a lookup. */
+bool inode_is_current(const struct inode *inode);
+/* Returns true if the kernel may cache the inode's attributes for FS_ATTR_MS from now. */
+bool inode_grant_attr(struct inode *inode);
+/* Invalidates the attributes that depend on the lease with this hash (struct fs_lease). */
+void attr_grants_revoke(struct fs *fs, uint64_t hash);
+void attr_grants_free(struct fs *fs);
 
 /* ---- inodes/page_diff.c: page copies, so that writeback stores only the changed bytes ---- */
 /* Starts keeping page copies, until the file is closed. Returns true if this call started it; the
@@ -355,6 +409,9 @@ bool name_mounted(const struct fs *fs, struct slice name);
  * the caller; 0 if unknown. Errors: -EPERM or -EROFS if the inode cannot be changed. */
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
                   uint32_t thread, void (*done)(void *arg, int error), void *arg);
+
+/* Returns the CLEAR_ bits of a CHANGE_SET (content/log.h) that a change by `caller` requires. */
+unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller caller);
 
 /* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
 /* Schedules an update of the directory's times, because an entry was created or removed at `at_ns`.
@@ -453,6 +510,9 @@ struct handle *handle_new(struct inode *inode, int flags);
 
 /* Returns the handle with this id; NULL if it has been closed. */
 struct handle *handle_get(const struct fs *fs, uint64_t id);
+
+/* Adds `count` (+1 or -1) to the inode's counts of handles that use the page cache. */
+void handle_count_paged(const struct handle *handle, int count);
 
 void handle_free(struct fs *fs, struct handle *handle);
 static inline bool handle_writable(const struct handle *handle)

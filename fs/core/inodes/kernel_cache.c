@@ -1,6 +1,7 @@
 /* kernel_cache: the attributes that the kernel gets for an inode, and the invalidation of its
  * cached attributes and pages. */
 #include "fs/core/inodes/inode.h"
+#include "fs/core/store/acl.h"
 
 #include "base/hash.h"
 
@@ -70,6 +71,9 @@ void inode_stat(const struct inode *inode, struct stat *attr)
         .st_ctim = timespec_of(ctime_ns)};
     if (inode->seen.sibling)
         attr->st_mode &= ~(mode_t)0222;
+    /* The kernel may have dirty pages, and `tar -S` takes a file without blocks for one hole. */
+    if (inode->mappers > 0 && attr->st_blocks == 0 && attr->st_size > 0)
+        attr->st_blocks = 1;
 }
 
 static uint64_t version_of(const struct inode *inode)
@@ -81,10 +85,26 @@ static uint64_t version_of(const struct inode *inode)
                                  : hash64(slice_of(ops, sizeof ops)) | 1;
 }
 
-void inode_reply_attr(struct inode *inode, struct stat *attr)
+static uint64_t access_of(const struct stat *attr)
+{
+    uint32_t fields[3] = {attr->st_mode, attr->st_uid, attr->st_gid};
+    return hash64(slice_of(fields, sizeof fields)) | 1;
+}
+
+static void fill_reply(struct inode *inode, bool may_be_discarded, struct stat *attr)
 {
     inode_stat(inode, attr);
     inode->told = version_of(inode);
+    inode->kernel.size_min = min_u64(inode->kernel.size_min, (uint64_t)attr->st_size);
+    if (may_be_discarded)
+        return;
+    inode->kernel.size = (uint64_t)attr->st_size;
+    inode->kernel.access = access_of(attr);
+}
+
+void inode_reply_attr(struct inode *inode, struct stat *attr)
+{
+    fill_reply(inode, false, attr);
 }
 
 /* Fills `attr` for a reply to a request that arrived at `asked_ns`, with the earlier link count if
@@ -93,19 +113,62 @@ void inode_reply_attr(struct inode *inode, struct stat *attr)
  * count; if its own reply comes after the decrement, the kernel ignores it. */
 void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr)
 {
-    inode_reply_attr(inode, attr);
+    fill_reply(inode, inode->dropping > 0 || asked_ns <= inode->kernel.notified_ns, attr);
     if (asked_ns < inode->unlinked_ns)
         attr->st_nlink = inode->links_before;
 }
 
-/* Invalidates the kernel's cached attributes if they are not those of the current version. The age
- * of the reply does not matter: the kernel's timeout starts when the calling thread runs again. */
+void inode_note_resized(struct inode *inode, uint64_t size)
+{
+    inode->kernel.size = inode->kernel.size_min = size;
+}
+
+void inode_note_extended(struct inode *inode, uint64_t end)
+{
+    inode->kernel.size = max_u64(inode->kernel.size, end);
+    inode->kernel.size_min = max_u64(inode->kernel.size_min, end);
+}
+
+static uint64_t acl_hash(struct slice acl)
+{
+    return hash64(acl) | 1;
+}
+
+void inode_note_acl(struct inode *inode, struct slice acl)
+{
+    inode->kernel.acl = acl_hash(acl);
+}
+
+bool inode_is_misjudged(const struct inode *inode, bool needs_size)
+{
+    struct stat attr;
+    if (inode->fs->config.store_byte == NULL)
+        return false;
+    inode_stat(inode, &attr);
+    struct slice acl = acl_access_in(blob_slice(inode->content->view.xattrs));
+    return inode->kernel.access != access_of(&attr) ||
+           (inode->kernel.acl != 0 && inode->kernel.acl != acl_hash(acl)) ||
+           (needs_size && inode->kernel.size > (uint64_t)attr.st_size);
+}
+
 void inode_invalidate_attr(struct inode *inode)
 {
     struct fs *fs = inode->fs;
-    if (inode->told != 0 && inode->told != version_of(inode) && fs->config.invalidate)
-        fs->config.invalidate(fs->config.arg, inode->id);
-    inode->told = 0;
+    if (fs->config.invalidate == NULL)
+        return;
+    fs->config.invalidate(fs->config.arg, inode->id);
+    inode->kernel.notified_ns = fs_clock_ns(fs);
+    inode->kernel.acl = 0;
+}
+
+/* The age of the last reply does not matter: the kernel's timeout starts when the calling thread
+ * runs again. */
+void inode_check_attr(struct inode *inode)
+{
+    uint64_t version = version_of(inode);
+    if ((inode->told != 0 && inode->told != version) || !inode_grant_attr(inode))
+        inode_invalidate_attr(inode);
+    inode->told = version;
 }
 
 struct page_drop {
@@ -119,6 +182,7 @@ static void drop_pages_on_done(void *arg)
     struct page_drop ended = *(struct page_drop *)arg;
     free(arg);
     ended.inode->dropping--;
+    ended.inode->kernel.notified_ns = fs_clock_ns(ended.inode->fs);
     if (ended.done)
         ended.done(ended.arg);
     inode_release(ended.inode);
@@ -172,8 +236,8 @@ void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsi
                        void (*done)(void *arg), void *arg)
 {
     struct fs *fs = inode->fs;
-    if (fs->config.invalidate)
-        fs->config.invalidate(fs->config.arg, inode->id);
+    inode->kernel.size_min = 0; /* the change was expected to extend it */
+    inode_invalidate_attr(inode);
     if (wait_ms == 0) {
         inode_drop_pages(inode, offset, size, done, arg);
         return;
@@ -184,20 +248,30 @@ void inode_drop_failed(struct inode *inode, uint64_t offset, uint64_t size, unsi
     inode_drop_pages(inode, offset, size, bounded_drop_on_done, drop);
 }
 
-/* Calls `done` when the page invalidations in progress have completed. They run in order, so it is
- * enough to queue one more and wait for that. */
+/* Page invalidations run in order, so it is enough to queue one more and wait for that. */
+static void wait_on_refreshed(void *arg, int error)
+{
+    struct page_drop wait = *(struct page_drop *)arg;
+    (void)error;
+    free(arg);
+    if (wait.inode->dropping > 0)
+        inode_drop_pages(wait.inode, 0, 0, wait.done, wait.arg);
+    else
+        wait.done(wait.arg);
+    inode_release(wait.inode);
+}
+
 void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 {
-    if (inode->dropping > 0)
-        inode_drop_pages(inode, 0, 0, done, arg);
-    else
-        done(arg);
+    struct page_drop wait = {inode, done, arg};
+    inode_hold(inode);
+    inode_wait_refreshed(inode, wait_on_refreshed, base_copy(&wait, sizeof wait));
 }
 
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg)
 {
     inode_count_lookup(inode);
-    struct fs_answer answer = {.node = inode->id};
+    struct fs_answer answer = {.node = inode->id, .unsure = !inode_grant_attr(inode)};
     inode_reply_attr(inode, &answer.attr);
     done(arg, &answer);
 }

@@ -14,8 +14,17 @@ bool inode_has_local_state(const struct inode *inode)
             content_doomed_ms(content) > 0);
 }
 
+bool inode_may_rebase(const struct inode *inode)
+{
+    const struct content *content = inode->content;
+    return inode->fs->config.find_lease != NULL && content != NULL && content->base.born &&
+           content_dirty(content) && content->publication == NULL &&
+           content_doomed_ms(content) == 0 && op_equal(&content->file, &content->base.file);
+}
+
 struct follow_op {
     struct inode *inode; /* held */
+    enum version_asker asker;
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -24,37 +33,48 @@ static void follow_on_read(void *arg, int error, const struct seen *seen)
 {
     struct follow_op *op = arg;
     if (error == 0)
-        inode_switch_version(op->inode, seen, op->done, op->arg);
+        inode_switch_version(op->inode, seen, op->asker, op->done, op->arg);
     else
         op->done(op->arg, error);
     inode_release(op->inode);
     free(op);
 }
 
-static void follow_read_value(struct inode *inode, void (*done)(void *arg, int error), void *arg)
+static void follow_read_value(struct inode *inode, enum version_asker asker,
+                              void (*done)(void *arg, int error), void *arg)
 {
     struct follow_op *op = base_alloc(sizeof *op);
-    *op = (struct follow_op){inode, done, arg};
+    *op = (struct follow_op){inode, asker, done, arg};
     inode_hold(inode);
     inode_revalidate(inode, follow_on_read, op);
 }
 
-void inode_switch_version(struct inode *inode, const struct seen *seen,
+/* Returns true if the file's readers must not be switched to other contents. */
+static bool is_being_read(const struct inode *inode, enum version_asker asker)
+{
+    const struct content *content = inode->content;
+    /* NFSv3 has no open. Its clients ask for the attributes, and the server keeps one handle. */
+    bool opens = inode->fs->config.exports && asker == ASKER_STATS;
+    uint64_t idle_ns = fs_now_ns(inode->fs) - content->read_ns;
+    return !opens && (content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull);
+}
+
+void inode_switch_version(struct inode *inode, const struct seen *seen, enum version_asker asker,
                           void (*done)(void *arg, int error), void *arg)
 {
     struct content *content = inode->content;
-    if (content == NULL || !content->loaded || inode_has_local_state(inode) ||
-        !kind_is_file(seen->kind) || content_matches(content, seen)) {
+    if (content == NULL || !content->loaded ||
+        (inode_has_local_state(inode) && !inode_may_rebase(inode)) || !kind_is_file(seen->kind) ||
+        content_matches(content, seen)) {
         done(arg, 0);
         return;
     }
     if (seen->brief) {
-        follow_read_value(inode, done, arg);
+        follow_read_value(inode, asker, done, arg);
         return;
     }
-    uint64_t idle_ns = fs_now_ns(inode->fs) - content->read_ns;
-    bool being_read = content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull;
-    content_revalidate(content, seen, being_read, done, arg);
+    content_revalidate(content, seen, !content->replacing && is_being_read(inode, asker), done,
+                       arg);
 }
 
 /* Caches the published version in the inode, so that the next lookup of an inline file need not

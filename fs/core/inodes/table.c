@@ -12,6 +12,7 @@ void inodes_new(struct fs *fs)
     list_init(&inodes->second_looks);
     list_init(&inodes->known);
     list_init(&inodes->valued);
+    list_init(&inodes->attr_grants);
     struct inode *root = fs->root = base_alloc(sizeof *root);
     *root = (struct inode){.fs = fs, .id = FS_ROOT, .busy = 1};
     list_init(&root->names);
@@ -37,6 +38,7 @@ void inodes_free(struct fs *fs)
         inode_hold(inode);
         inode_release(inode);
     }
+    attr_grants_free(fs);
     second_looks_free(fs);
     unsynced_free(fs);
     parents_free(fs);

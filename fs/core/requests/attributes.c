@@ -1,15 +1,18 @@
 /* attributes: getattr, setattr and readlink. */
 #include "fs/core/inodes/inode.h"
-#include "fs/core/requests/fs.h"
+#include "fs/core/requests/requests.h"
 
 #include <stdlib.h>
 
-enum { ROOT_PATIENCE_MS = 1000 };
+/* How long a GETATTR waits for the store if it has an answer of its own to give instead. */
+enum { PATIENCE_MS = 1000 };
 
 /* A getattr, setattr or readlink in progress. */
 struct attr_op {
     struct inode *inode; /* held */
     uint64_t asked_ns;   /* when a getattr arrived */
+    enum version_asker asker;
+    bool is_internal; /* the kernel gets no attributes; see attributes_follow() */
     fs_done_fn *done;
     void *arg;
 };
@@ -34,15 +37,24 @@ static void attr_op_end(struct attr_op *op, const struct fs_answer *answer)
 static void get_end(struct attr_op *op, int error)
 {
     struct fs_answer answer = {.error = error, .node = op->inode->id};
-    if (error == 0)
+    if (error == 0 && !op->is_internal)
         inode_reply_attr_since(op->inode, op->asked_ns, &answer.attr);
     attr_op_end(op, &answer);
 }
 
+static void get_on_refreshed(void *arg, int error)
+{
+    get_end(arg, error);
+}
+
 static void attr_followed(void *arg, int error)
 {
+    struct attr_op *op = arg;
     (void)error; /* the handles stay with what they have */
-    get_end(arg, 0);
+    if (op->is_internal)
+        inode_wait_refreshed(op->inode, get_on_refreshed, op);
+    else
+        inode_refresh_for_attr(op->inode, get_on_refreshed, op);
 }
 
 static void get_seen(void *arg, int error, const struct seen *seen)
@@ -68,7 +80,16 @@ static void get_seen(void *arg, int error, const struct seen *seen)
         return;
     }
     inode_cache_reply(inode, seen);
-    inode_switch_version(inode, seen, attr_followed, op);
+    inode_switch_version(inode, seen, op->asker, attr_followed, op);
+}
+
+/* A writer goes on with its own version of the file if the store does not answer. */
+static void get_on_base_read(void *arg, int error, const struct seen *seen)
+{
+    if (error < 0)
+        attr_followed(arg, error);
+    else
+        get_seen(arg, 0, seen);
 }
 
 uint64_t fs_progress_ns(struct fs *fs, uint64_t node)
@@ -107,23 +128,41 @@ uint64_t fs_inode_number(struct fs *fs, uint64_t node)
     return attr.st_ino;
 }
 
+static void get_begin(struct attr_op *op)
+{
+    struct inode *inode = op->inode;
+    struct fs *fs = inode->fs;
+    op->asked_ns = fs_now_ns(fs);
+    bool nowhere = inode_is_unlinked(inode) && !inode_needs_search(inode);
+    bool root = inode == fs->root, final = root && fs->config.past && inode->seen.at_ns != 0;
+    if (inode_may_rebase(inode) && !nowhere && !inode_is_leased(inode) && !store_is_silent(fs))
+        inode_revalidate_attr(inode, PATIENCE_MS, get_on_base_read, op);
+    else if (inode->control || final || nowhere || inode_has_local_state(inode) ||
+             inode_is_current(inode))
+        attr_followed(op, 0);
+    else
+        inode_revalidate_attr(inode, root && !fs->config.past ? PATIENCE_MS : 0, get_seen, op);
+}
+
 void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
-    (void)handle_id; /* all handles show the same */
     if (inode == NULL) {
         answer_error(-ESTALE, done, arg);
         return;
     }
     struct attr_op *op = attr_op_new(inode, done, arg);
-    op->asked_ns = fs_now_ns(fs);
+    op->asker = handle_id != 0 ? ASKER_READS : ASKER_STATS;
     path_prefetch_start(inode);
-    bool nowhere = inode_is_unlinked(inode) && !inode_needs_search(inode);
-    bool root = inode == fs->root, final = root && fs->config.past && inode->seen.at_ns != 0;
-    if (inode->control || final || nowhere || inode_has_local_state(inode) || inode_fresh(inode))
-        get_end(op, 0);
-    else
-        inode_revalidate_attr(inode, root && !fs->config.past ? ROOT_PATIENCE_MS : 0, get_seen, op);
+    get_begin(op);
+}
+
+void attributes_follow(struct inode *inode, fs_done_fn *done, void *arg)
+{
+    struct attr_op *op = attr_op_new(inode, done, arg);
+    op->asker = ASKER_READS;
+    op->is_internal = true;
+    get_begin(op);
 }
 
 /* ---- setattr ---- */
@@ -132,9 +171,21 @@ static void set_end(void *arg, int error)
 {
     struct attr_op *op = arg;
     struct fs_answer answer = {.error = error};
-    if (error == 0)
+    if (error == 0) { /* the kernel never discards this reply */
         inode_reply_attr(op->inode, &answer.attr);
+        inode_note_resized(op->inode, (uint64_t)answer.attr.st_size);
+    }
     attr_op_end(op, &answer);
+}
+
+/* The change may have loaded a newer version. */
+static void set_on_changed(void *arg, int error)
+{
+    struct attr_op *op = arg;
+    if (error == 0)
+        inode_wait_refreshed(op->inode, set_end, op);
+    else
+        set_end(op, error);
 }
 
 /* Converts a time to nanoseconds, clamped to the years 1677 to 2262. */
@@ -148,9 +199,10 @@ static int64_t ns_of(struct timespec time)
     return (int64_t)time.tv_sec * NS + time.tv_nsec;
 }
 
-static struct change change_of(struct fs *fs, const struct stat *attr, unsigned set,
+static struct change change_of(const struct inode *inode, const struct stat *attr, unsigned set,
                                struct fs_caller caller)
 {
+    struct fs *fs = inode->fs;
     struct change change = {.type = CHANGE_SET};
     int64_t now_ns = fs_wall_ns(fs);
     if (set & FS_SET_MODE)
@@ -159,8 +211,7 @@ static struct change change_of(struct fs *fs, const struct stat *attr, unsigned 
         change.set |= SET_UID;
     if (set & FS_SET_GID)
         change.set |= SET_GID;
-    if (caller.kills_set_id)
-        change.set |= CLEAR_SET_ID;
+    change.set |= inode_set_id_to_clear(inode, caller);
     if (set & (FS_SET_ATIME | FS_SET_ATIME_NOW))
         change.set |= SET_ATIME;
     if (set & (FS_SET_MTIME | FS_SET_MTIME_NOW))
@@ -190,14 +241,16 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
     struct handle *handle = handle_id ? handle_get(fs, handle_id) : NULL;
     if (handle && handle->content && truncates)
         handle->written = handle->unconfirmed = true;
-    struct change changes[2] = {{.type = CHANGE_TRUNCATE, .offset = (uint64_t)attr->st_size},
-                                change_of(fs, attr, set, caller)};
     /* Nothing to set is a change, too: chown(path, -1, -1), seen in st_ctime and by set-id bits. */
     if (set == 0 && inode->seen.kind != TOYSTORE_DIRECTORY)
-        changes[1].set = CLEAR_SET_ID;
+        caller.kills_set_id = true;
+    struct change changes[2] = {{.type = CHANGE_TRUNCATE, .offset = (uint64_t)attr->st_size},
+                                change_of(inode, attr, set, caller)};
+    /* The kernel writes no page back during a truncation, so dirty ones cannot be dropped. */
+    bool blocks_refresh = truncates && inode->mappers > 0;
     size_t count = truncates && changes[1].set ? 2 : 1;
     inode_change(inode, truncates ? changes : changes + 1, count, handle != NULL, caller.pid,
-                 set_end, op);
+                 blocks_refresh ? set_end : set_on_changed, op);
 }
 
 /* ---- readlink ---- */

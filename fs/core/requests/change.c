@@ -67,16 +67,18 @@ static int change_check(const struct change_op *op, const struct image *image)
 
 /* ---- files ---- */
 
-/* Appends the changes to the log. With `awaited`, the caller waits for their publication, and they
- * are taken back if it fails. */
-static void log_changes(struct change_op *op, bool awaited)
+/* The changes whose publication the caller waits for. They are taken back if it fails. */
+enum awaited { AWAITS_NOTHING, AWAITS_ATTRIBUTES, AWAITS_ALL };
+
+static void log_changes(struct change_op *op, enum awaited awaited)
 {
     struct content *content = op->content;
     uint64_t before = content->view.extents.bytes;
     content_note_changer(content, op->thread);
     for (size_t i = 0; i < op->count; i++) {
         struct change change = op->changes[i];
-        change.awaited = awaited;
+        change.awaited = awaited == AWAITS_ALL ||
+                         (awaited == AWAITS_ATTRIBUTES && change_is_of_attributes(&change));
         blob_ref(change.name);
         blob_ref(change.value);
         content_setattr(content, change);
@@ -97,9 +99,42 @@ static void change_on_published(void *arg, int error)
     change_end(arg, error == 0 && content_is_unlinked(content) && !open ? -ESTALE : error);
 }
 
-/* Checks the changes, appends them to the loaded file's log, and normally publishes them before the
- * reply. If a writer has unpublished changes, or the file is being replaced through a handle, they
- * are published later with the data, and a failure is reported then. */
+/* Changes are normally published before the reply. If a writer has unpublished changes, or the file
+ * is being replaced through a handle, they follow later, and a failure is reported then. A change
+ * that removes permissions never waits, unless the content is held for one atomic publication. */
+static enum awaited awaited_of(const struct change_op *op)
+{
+    const struct content *content = op->content;
+    const struct change *change = &op->changes[0];
+    bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
+    bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
+    bool deferred = content->writers > 0 && content_dirty(content) &&
+                    (!content->publication || content->replacing);
+    if (!deferred && !(op->by_handle && replaces))
+        return AWAITS_ALL;
+    for (size_t i = 0; i < op->count && !content->held; i++)
+        if (change_restricts(&op->changes[i], &content->view))
+            return AWAITS_ATTRIBUTES;
+    return AWAITS_NOTHING;
+}
+
+/* Returns true if a program has asked for the change, and it does not just follow from a write. */
+static bool sets_attributes(const struct change *change)
+{
+    return change_is_of_attributes(change) &&
+           (change->type != CHANGE_SET ||
+            (change->set & ~(unsigned)(CLEAR_SET_ID | CLEAR_SET_GID)) != 0);
+}
+
+static void change_on_loaded(void *arg, int error);
+
+static void change_on_turn(void *arg, int error)
+{
+    (void)error; /* of another publication, which is reported to the writers */
+    change_on_loaded(arg, 0);
+}
+
+/* Checks the changes, appends them to the loaded file's log, and starts their publication. */
 static void change_on_loaded(void *arg, int error)
 {
     struct change_op *op = arg;
@@ -115,19 +150,28 @@ static void change_on_loaded(void *arg, int error)
         quotas_wait_for_pages(content, (struct file_range){change->offset, UINT64_MAX}, &op->access,
                               change_on_loaded, op))
         return;
-    bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
-    bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
-    bool deferred = content->writers > 0 && content_dirty(content) && !content->publication;
-    bool awaited = !deferred && !(op->by_handle && replaces);
-    bool is_stranger = !awaited && !op->by_handle && !content_changed_by(content, op->thread);
+    enum awaited awaited = awaited_of(op);
+    if (awaited == AWAITS_ATTRIBUTES && content->publication) {
+        content_wait_published(content, change_on_turn, op);
+        return;
+    }
+    bool is_stranger =
+        awaited == AWAITS_NOTHING && !op->by_handle && !content_changed_by(content, op->thread);
     log_changes(op, awaited);
     if (is_stranger) /* it will not close the file */
         content_note_unwatched(content);
-    if (awaited) {
+    if (awaited == AWAITS_ALL) {
         content_publish(content, change_on_published, op);
         return;
     }
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
+    if (awaited == AWAITS_ATTRIBUTES) {
+        content_publish_attributes(content, change_on_published, op);
+        return;
+    }
+    /* ftruncate also sets the mtime, which belongs to the new contents. */
+    if (change->type != CHANGE_TRUNCATE && sets_attributes(&op->changes[op->count - 1]))
+        content_publish_attributes_later(content);
     change_end(op, 0);
 }
 
@@ -261,6 +305,20 @@ static void change_begin(void *arg, int error)
         change_locally(op);
     else
         inode_revalidate(inode, change_on_read, op);
+}
+
+unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller caller)
+{
+    const struct fs_config *config = &inode->fs->config;
+    const struct content *content = inode->content;
+    const struct toystore_attributes *file =
+        content && content->loaded ? &content->view.attributes : &inode->seen.attributes;
+    if (!caller.kills_set_id)
+        return 0;
+    if ((file->mode & (S_ISGID | S_IXGRP)) != S_ISGID || caller.uid == 0 || caller.gid == file->gid)
+        return CLEAR_SET_ID;
+    bool is_member = config->is_in_group && config->is_in_group(caller.pid, file->gid);
+    return is_member ? CLEAR_SET_ID : CLEAR_SET_ID | CLEAR_SET_GID;
 }
 
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,

@@ -41,10 +41,11 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     case CONTENT_LOADED: /* a new file may go on as another one */
         inode_set_file_id(inode, &content->file);
         if (inode->pages != content_version(content))
-            inode_drop_pages(inode, 0, 0, NULL, NULL);
+            inode_refresh_kernel(inode, content->publication ? REFRESH_IN_BACKGROUND
+                                                             : REFRESH_BEFORE_REPLY);
         break;
     case CONTENT_LOST:
-        inode_drop_pages(inode, 0, 0, NULL, NULL);
+        inode_refresh_kernel(inode, REFRESH_IN_BACKGROUND);
         break;
     case CONTENT_MOVED:
         content_moved(inode, content);
@@ -87,6 +88,7 @@ struct fs *fs_new(const struct fs_config *config)
     fs->shows = content_shows;
     fs->deleted = record_deleted;
     fs->lost = lost_report;
+    fs->read = read_content;
     list_init(&fs->store.ahead);
     list_init(&fs->decided);
     list_init(&fs->dirs);

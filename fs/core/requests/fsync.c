@@ -159,7 +159,7 @@ static void file_synced(void *arg, int error)
         handle->unconfirmed =
             handle->unconfirmed && fsync->error == 0 && content_dirty(handle->content);
     }
-    if (handle && fsync->error < 0) /* the caller must not read discarded changes afterwards */
+    if (handle) /* the caller must not read discarded changes or a replaced version afterwards */
         inode_wait_dropped(handle->inode, fsync_end, fsync);
     else
         fsync_end(fsync);

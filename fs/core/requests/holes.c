@@ -1,7 +1,7 @@
 /* holes: fallocate, and lseek with SEEK_DATA and SEEK_HOLE. */
 #include "fs/core/inodes/inode.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/requests/fs.h"
+#include "fs/core/requests/requests.h"
 
 #include <linux/falloc.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@ struct allocate_op {
     uint64_t handle;
     int mode;
     uint64_t offset, size;
-    bool clears_set_id;
+    unsigned set_id_to_clear;
     uint32_t thread;
     fs_done_fn *done;
     void *arg;
@@ -65,7 +65,9 @@ static void allocate(void *arg, int error)
     quotas_count_resize(content, before);
     if (!(op->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
         content_truncate(content, end);
-    content_lose_privileges(content, op->clears_set_id);
+    if (!(op->mode & FALLOC_FL_KEEP_SIZE))
+        inode_note_extended(handle->inode, end);
+    content_lose_privileges(content, op->set_id_to_clear);
     handle->written = handle->unconfirmed = true;
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     allocate_end(op, 0);
@@ -96,13 +98,15 @@ static void allocate_on_statfs(void *arg, const struct fs_answer *answer)
 void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg)
 {
-    struct allocate_op op = {fs,         id,   mode,      offset, size, caller.uid != 0,
-                             caller.pid, done, .arg = arg};
-    int error = allocate_check(handle_get(fs, id), &op);
+    struct allocate_op op = {fs, id, mode, offset, size, 0, caller.pid, done, .arg = arg};
+    const struct handle *handle = handle_get(fs, id);
+    int error = allocate_check(handle, &op);
     if (error < 0) {
         answer_error(error, done, arg);
         return;
     }
+    caller.kills_set_id = caller.uid != 0; /* the request has no flag for it */
+    op.set_id_to_clear = inode_set_id_to_clear(handle->inode, caller);
     bool known = fs->room_ns > 0 && fs_now_ns(fs) - fs->room_ns < FREE_SPACE_CACHE_NS;
     if ((mode & FALLOC_FL_PUNCH_HOLE) || (known && size <= fs->room_free / 4)) {
         if (!(mode & FALLOC_FL_PUNCH_HOLE))
@@ -119,7 +123,9 @@ struct seek {
     struct content *content; /* a reference */
     uint64_t start, offset;  /* the data from `start` to `offset` has been passed */
     int whence;
-    uint64_t block_size; /* a block with any data counts as data */
+    uint64_t block_size;  /* a block with any data counts as data */
+    uint64_t written_end; /* the holes from `start` to here have no dirty page in the kernel */
+    bool may_follow;      /* the end of the file has not been checked for remote appends */
     struct content_access access;
     fs_done_fn *done;
     void *arg;
@@ -175,6 +181,51 @@ static bool seek_advance(struct seek *op, int *ret_error)
     return seek_hole(op);
 }
 
+static void seek_continue(void *arg, int error);
+
+static void seek_on_written_back(void *arg)
+{
+    seek_continue(arg, 0);
+}
+
+/* The kernel does not write mapped pages back before LSEEK. If the result relies on a hole that may
+ * have such pages, starts their writeback and returns true. A search for a hole covers twice as
+ * much each time, so that the rest of a large file stays cached. */
+static bool seek_waits_for_mappings(struct seek *op, int error)
+{
+    struct inode *inode = op->content->inode;
+    uint64_t size = op->content->view.attributes.size;
+    uint64_t first = op->whence == SEEK_DATA ? op->start : max_u64(op->offset, op->start);
+    uint64_t end = op->whence == SEEK_HOLE ? first + 1 : error == -ENXIO ? size : op->offset;
+    if (inode->mappers == 0 || (error < 0 && error != -ENXIO) || first >= size || first >= end ||
+        end <= op->written_end)
+        return false;
+    if (op->whence == SEEK_HOLE && op->written_end != 0)
+        end += min_u64(first - op->start, size - end);
+    op->written_end = end;
+    inode_drop_pages(inode, first, end - first, seek_on_written_back, op);
+    return true;
+}
+
+static void seek_on_followed(void *arg, const struct fs_answer *answer)
+{
+    struct seek *op = arg;
+    op->offset = block_start(op, op->start);
+    seek_continue(op, answer->error);
+}
+
+/* The kernel asks for the size before a read at the end of the file, but not before LSEEK. If an
+ * append would change the result, looks for one and returns true. */
+static bool seek_waits_for_appends(struct seek *op, int error)
+{
+    uint64_t last_block = block_start(op, op->content->view.attributes.size);
+    if (!op->may_follow || !(error == -ENXIO || (error == 0 && op->offset >= last_block)))
+        return false;
+    op->may_follow = false;
+    attributes_follow(op->content->inode, seek_on_followed, op);
+    return true;
+}
+
 static void seek_continue(void *arg, int error)
 {
     struct seek *op = arg;
@@ -182,6 +233,8 @@ static void seek_continue(void *arg, int error)
         content_fetch_pages(op->content, &op->access, seek_continue, op);
         return;
     }
+    if (seek_waits_for_appends(op, error) || seek_waits_for_mappings(op, error))
+        return;
     uint64_t found = error == 0 ? max_u64(op->offset, op->start) : op->start;
     op->done(op->arg, &(struct fs_answer){.error = error, .offset = found});
     page_hold_free(&op->access.pages);
@@ -202,6 +255,7 @@ void fs_seek(struct fs *fs, uint64_t id, uint64_t offset, int whence, unsigned b
                       .offset = offset - offset % block_size,
                       .whence = whence,
                       .block_size = block_size,
+                      .may_follow = fs->config.find_lease != NULL,
                       .done = done,
                       .arg = arg};
     seek_continue(base_copy(&op, sizeof op), 0);

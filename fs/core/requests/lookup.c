@@ -126,7 +126,7 @@ static void lookup_reply(struct lookup *lookup)
         inode->found_by =
             (struct found_by){lookup->thread, hash64(lookup->key), fs_now_ns(lookup->fs)};
         inode_count_lookup(inode);
-        struct fs_answer answer = {.node = inode->id};
+        struct fs_answer answer = {.node = inode->id, .unsure = !inode_grant_attr(inode)};
         inode_reply_attr_since(inode, lookup->started_ns, &answer.attr);
         lookup->done(lookup->arg, &answer);
         inode_release(inode);
@@ -158,10 +158,17 @@ static void lookup_failed(struct lookup *lookup)
     lookup_free(lookup);
 }
 
+static void lookup_on_refreshed(void *arg, int error)
+{
+    (void)error;
+    lookup_move(arg, LOOKUP_END);
+}
+
 static void lookup_on_updated(void *arg, int error)
 {
+    struct lookup *lookup = arg;
     (void)error; /* the inode keeps its current version */
-    lookup_move(arg, LOOKUP_END);
+    inode_refresh_for_attr(lookup->inode, lookup_on_refreshed, lookup);
 }
 
 static void lookup_found(struct lookup *lookup)
@@ -178,7 +185,7 @@ static void lookup_found(struct lookup *lookup)
         inode->number = 0;
         inode->is_second = false;
     }
-    inode_switch_version(lookup->inode, seen, lookup_on_updated, lookup);
+    inode_switch_version(lookup->inode, seen, ASKER_STATS, lookup_on_updated, lookup);
 }
 
 /* Returns the inode of an inline file that this mount knows under another name, or NULL. The file
@@ -341,7 +348,11 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
         if (matches && seen->links > 0)
             inode->seen.links = seen->links; /* except for links changed by other mounts */
         inode_hold(inode);
-        lookup_end(lookup, inode, 0);
+        lookup->inode = inode;
+        if (matches)
+            inode_switch_version(inode, seen, ASKER_STATS, lookup_on_updated, lookup);
+        else
+            lookup_move(lookup, LOOKUP_END);
         return;
     }
     struct inode *found = error == 0 ? inode_of_file(fs, &seen->file) : NULL;

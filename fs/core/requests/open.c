@@ -27,7 +27,8 @@ struct opening {
     struct fs_caller caller;
     struct content *content; /* a reference */
     bool made, closed;       /* closed: created by mknod, without a handle */
-    bool last_try;           /* see open_retry_of */
+    bool is_retry;           /* the kernel has repeated the open after ESTALE */
+    bool last_try;           /* and has looked this inode up for it; see open_retry_of */
     bool unread;             /* the old data is corrupt, and will be truncated */
     struct seen newest;      /* of a file with local changes */
     fs_done_fn *done;
@@ -82,12 +83,14 @@ static unsigned how_to_read(struct handle *handle)
     handle->direct = (handle->flags & O_ACCMODE) == O_WRONLY && inode->paged_opens == 0;
     if (handle->direct)
         return open | FS_OPEN_DIRECT;
-    inode->paged_opens++;
-    if (inode->pages == version) {
+    handle_count_paged(handle, 1);
+    if (inode->pages == version && !inode->kernel.is_emptying) {
         content_note_read(handle->content); /* reads from the cache do not reach us */
         return open | FS_OPEN_KEEP_CACHE;
     }
     inode->pages = version;
+    if (inode->paged_opens == 1) /* otherwise a refresh has dropped the outdated pages */
+        inode->kernel.is_emptying = true;
     return open;
 }
 
@@ -107,13 +110,16 @@ static void answer_open(struct opening *opening)
     handle->truncated = content->logged;
     handle->unconfirmed = (handle->made || handle->truncates) && content_dirty(content);
     content_count_handles(content, handle_writable(handle), 0);
-    if (opening->made)
+    struct fs_answer answer = {.handle = handle->id, .open = how_to_read(handle)};
+    if (opening->made) {
         inode_count_lookup(inode);
-    else
-        inode_invalidate_attr(inode);
-    struct fs_answer answer = {.node = inode->id, .handle = handle->id};
-    answer.open = how_to_read(handle);
-    inode_reply_attr(inode, &answer.attr);
+        inode_reply_attr(inode, &answer.attr);
+        answer.unsure = !inode_grant_attr(inode);
+    } else {
+        inode_check_attr(inode);
+        inode_stat(inode, &answer.attr); /* not for the kernel */
+    }
+    answer.node = inode->id;
     opening->done(opening->arg, &answer);
     opening_free(opening);
 }
@@ -134,7 +140,29 @@ static void same_still(void *arg, int error, const struct seen *seen)
     owned(arg, same ? 0 : -ESTALE);
 }
 
-/* Completes the open once the file is loaded and, if necessary, promoted. Applies O_TRUNC. */
+/* Applies O_TRUNC, and completes the open. */
+static void open_on_refreshed(void *arg, int error)
+{
+    struct opening *opening = arg;
+    struct content *content = opening->content;
+    (void)error;
+    if (opening->flags & O_TRUNC) {
+        uint64_t before = content->view.extents.bytes;
+        content_note_changer(content, opening->caller.pid);
+        content_truncate(content, 0);
+        page_diff_note_zeroed(opening->inode, 0, UINT64_MAX);
+        inode_note_resized(opening->inode, 0);
+        quotas_count_resize(content, before);
+        content_lose_privileges(content, inode_set_id_to_clear(opening->inode, opening->caller));
+        /* Other mounts see the old version until the publication. */
+        content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
+    }
+    answer_open(opening);
+}
+
+/* Continues the open once the file is loaded and, if necessary, promoted. The kernel has got the
+ * attributes before the open, possibly those of an older version, and the reply has none. If they
+ * cannot be corrected otherwise, ESTALE makes it look the file up and check permissions again. */
 static void owned(void *arg, int error)
 {
     struct opening *opening = arg;
@@ -149,21 +177,17 @@ static void owned(void *arg, int error)
     bool empties = (opening->flags & O_TRUNC) && content->view.attributes.size > 0;
     if (error == -ESTALE && opening->last_try && content_is_lost(content) && !empties)
         error = 0; /* it was there a moment ago */
-    if (error < 0) {
+    bool truncates = (opening->flags & O_TRUNC) != 0;
+    if (error == 0 && !opening->is_retry && inode_is_misjudged(opening->inode, !truncates)) {
+        inode_invalidate_attr(opening->inode); /* an open by handle or in /proc has no lookup */
+        error = -ESTALE;
+    }
+    if (error < 0)
         open_fail(opening, error);
-        return;
-    }
-    if (opening->flags & O_TRUNC) {
-        uint64_t before = content->view.extents.bytes;
-        content_note_changer(content, opening->caller.pid);
-        content_truncate(content, 0);
-        page_diff_note_zeroed(opening->inode, 0, UINT64_MAX);
-        quotas_count_resize(content, before);
-        content_lose_privileges(content, opening->caller.kills_set_id);
-        /* Other mounts see the old version until the publication. */
-        content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
-    }
-    answer_open(opening);
+    else if (truncates)
+        inode_wait_refreshed(opening->inode, open_on_refreshed, opening);
+    else
+        inode_refresh_for_open(opening->inode, open_on_refreshed, opening);
 }
 
 static void open_loaded(void *arg, int error)
@@ -316,6 +340,7 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
     inode_hold(inode);
     struct opening *opening = opening_new(inode, flags, caller, done, arg);
     struct open_retry *retry = open_retry_of(fs, caller.pid);
+    opening->is_retry = retry != NULL;
     opening->last_try = retry && retry->node == id;
     if (retry)
         retry->until_ns = 0;
@@ -324,7 +349,7 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
     } else if (inode_has_local_state(inode)) {
         opening->content = content_ref(inode->content);
         open_changed(opening, NULL);
-    } else if ((inode_fresh(inode) || opening->last_try) && inode->seen.value) {
+    } else if ((inode_is_current(inode) || opening->last_try) && inode->seen.value) {
         struct seen seen = inode->seen; /* loading may replace it */
         seen_hold(&seen);
         open_seen(opening, &seen);

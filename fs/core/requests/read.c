@@ -5,7 +5,7 @@
  * or fails with ESTALE if the file no longer exists. */
 #include "fs/core/chunks/held_pieces.h"
 #include "fs/core/inodes/compat.h"
-#include "fs/core/requests/fs.h"
+#include "fs/core/requests/requests.h"
 
 #include <stdlib.h>
 
@@ -247,6 +247,25 @@ static void read_text(const struct handle *handle, uint64_t offset, size_t size,
     done(arg, &answer);
 }
 
+static struct reading *reading_new(struct content *content, uint64_t offset, size_t size,
+                                   fs_done_fn *done, void *arg)
+{
+    struct reading *reading = base_alloc(sizeof *reading);
+    *reading = (struct reading){.fs = content->fs,
+                                .content = content_ref(content),
+                                .offset = offset,
+                                .wanted = size,
+                                .done = done,
+                                .arg = arg};
+    return reading;
+}
+
+void read_content(struct content *content, uint64_t offset, size_t size, fs_done_fn *done,
+                  void *arg)
+{
+    read_pieces(reading_new(content, offset, size, done, arg));
+}
+
 void fs_read(struct fs *fs, uint64_t id, uint64_t offset, size_t size, fs_done_fn *done, void *arg)
 {
     struct handle *handle = handle_get(fs, id);
@@ -262,13 +281,8 @@ void fs_read(struct fs *fs, uint64_t id, uint64_t offset, size_t size, fs_done_f
         answer_error(-EIO, done, arg);
         return;
     }
-    struct reading *reading = base_alloc(sizeof *reading);
-    *reading = (struct reading){.fs = fs,
-                                .content = content_ref(handle->content),
-                                .offset = offset,
-                                .wanted = size,
-                                .done = done,
-                                .arg = arg};
+    struct reading *reading = reading_new(handle->content, offset, size, done, arg);
+    handle->inode->kernel.is_emptying = false; /* an open has returned */
     note_reader(handle, offset + size);
     reading->is_sequential = read_ahead(fs, handle, offset, offset + size);
     read_pieces(reading);

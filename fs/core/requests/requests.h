@@ -46,4 +46,11 @@ void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done,
 /* Passes the loss of the file, directory, file record or chunk at `key` to fs_config.lost. */
 void lost_report(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
 
+/* Brings an open file up to date, as the GETATTR before a read does. Answers only with an error. */
+void attributes_follow(struct inode *inode, fs_done_fn *done, void *arg);
+
+/* Like fs_read(), for a loaded content instead of a handle. */
+void read_content(struct content *content, uint64_t offset, size_t size, fs_done_fn *done,
+                  void *arg);
+
 #endif

@@ -31,8 +31,10 @@ struct writing {
     int flags;
     int error;
     uint32_t thread; /* that made the change; 0: unknown */
-    bool set_id_goes, writes_back;
-    unsigned waited; /* for quotas: first for their list, then for their usage */
+    unsigned set_id_to_clear;
+    bool writes_back;
+    uint64_t kernel_offset; /* differs from `offset` if an append misses the end of the file */
+    unsigned waited;        /* for quotas: first for their list, then for their usage */
     struct content_access access;
     fs_done_fn *done;
     void *arg;
@@ -62,6 +64,17 @@ static void note_result(const struct writing *writing, struct handle *handle, in
         handle->unconfirmed = false;
 }
 
+static void direct_write_on_refreshed(void *arg, int error)
+{
+    struct writing *writing = arg;
+    const struct handle *handle = handle_get(writing->fs, writing->handle);
+    (void)error;
+    if (handle != NULL)
+        inode_drop_pages(handle->inode, writing->offset, writing->size, write_reply, writing);
+    else
+        write_reply(writing);
+}
+
 /* Replies to a write, after dropping the kernel's pages of its range if they may differ from the
  * file: a direct write has bypassed them, and a failed write has left its bytes in them. The pieces
  * of a copy leave that to requests/copy_range.c. */
@@ -72,10 +85,14 @@ static void write_end(struct writing *writing, int error)
     writing->error = error;
     if (handle != NULL)
         note_result(writing, handle, error);
+    if (handle != NULL && error < 0)
+        handle->inode->kernel.size_min = 0;
+    else if (handle != NULL && !handle->direct && offset != writing->kernel_offset)
+        inode_refresh_kernel(handle->inode, REFRESH_IN_BACKGROUND);
     if (handle == NULL || writing->source != SOURCE_BYTES || (error == 0 && !handle->direct)) {
         write_reply(writing);
     } else if (handle->direct) {
-        inode_drop_pages(handle->inode, offset, size, write_reply, writing);
+        inode_wait_refreshed(handle->inode, direct_write_on_refreshed, writing);
     } else if (writing->writes_back) { /* the pages cannot be dropped before the reply */
         inode_drop_failed(handle->inode, offset, size, 0, NULL, NULL);
         write_reply(writing);
@@ -226,7 +243,9 @@ static void write_now(struct writing *writing, struct slice data)
     unsigned how = (awaited ? WRITE_AWAITED : 0u) | (append ? WRITE_APPEND : 0u);
     log_write(writing, handle, data, how);
     quotas_count_resize(content, before);
-    content_lose_privileges(content, writing->set_id_goes);
+    if (!writing->writes_back)
+        inode_note_extended(handle->inode, writing->kernel_offset + writing->size);
+    content_lose_privileges(content, writing->set_id_to_clear);
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     if (durable)
         content_sync(content, write_written, writing);
@@ -321,6 +340,11 @@ static void write_when_possible(struct writing *writing)
         write_now(writing, blob_slice(writing->data));
 }
 
+static void write_on_written_back(void *arg)
+{
+    write_on_settings_read(arg, 0);
+}
+
 static void write_begin(struct writing wanted, struct slice data, struct fs_caller caller)
 {
     struct fs *fs = wanted.fs;
@@ -329,6 +353,7 @@ static void write_begin(struct writing wanted, struct slice data, struct fs_call
         answer_error(-EBADF, wanted.done, wanted.arg);
         return;
     }
+    wanted.kernel_offset = wanted.offset;
     if (wanted.flags & O_APPEND)
         wanted.offset = handle->content->view.attributes.size;
     if (wanted.offset > FILE_SIZE_MAX - wanted.size) {
@@ -340,10 +365,17 @@ static void write_begin(struct writing wanted, struct slice data, struct fs_call
     /* The pid of a write-back is of the thread that caused it, not the one that changed the page.
      */
     writing->thread = caller.writes_back ? 0 : caller.pid;
-    writing->set_id_goes = caller.kills_set_id;
+    writing->set_id_to_clear = inode_set_id_to_clear(handle->inode, caller);
     writing->writes_back = caller.writes_back;
     if (writing->piece.segment)
         segment_ref(writing->piece.segment);
+    /* Linux 6.1 keeps dirty pages during a direct write, and would later write them over it. */
+    if (handle->direct && handle->inode->mappers > 0 && writing->source == SOURCE_BYTES) {
+        writing->data = bulk_share(data);
+        inode_drop_pages(handle->inode, writing->offset, writing->size, write_on_written_back,
+                         writing);
+        return;
+    }
     if (waits_for_settings(writing, handle)) {
         writing->data = bulk_share(data);
         return;
@@ -398,6 +430,7 @@ struct flushing {
     struct fs *fs;
     uint64_t handle;
     uint32_t thread;
+    int error; /* of the publication */
     fs_done_fn *done;
     void *arg;
 };
@@ -415,12 +448,24 @@ static void flush_reply(struct flushing *flushing, int error)
     free(flushing);
 }
 
+static void flush_on_refreshed(void *arg, int error)
+{
+    struct flushing *flushing = arg;
+    const struct handle *handle = handle_get(flushing->fs, flushing->handle);
+    error = handle_result(handle, flushing->error, false);
+    flush_reply(flushing, error == 0 && handle ? handle->owed : error);
+}
+
+/* The publication may have replayed the changes on a newer version. */
 static void write_flushed(void *arg, int error)
 {
     struct flushing *flushing = arg;
     const struct handle *handle = handle_get(flushing->fs, flushing->handle);
-    error = handle_result(handle, error, false);
-    flush_reply(flushing, error == 0 && handle ? handle->owed : error);
+    flushing->error = error;
+    if (handle != NULL)
+        inode_wait_refreshed(handle->inode, flush_on_refreshed, flushing);
+    else
+        flush_on_refreshed(flushing, 0);
 }
 
 void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done, void *arg)
@@ -441,7 +486,7 @@ void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done,
         return;
     }
     struct flushing *flushing = base_alloc(sizeof *flushing);
-    *flushing = (struct flushing){fs, id, thread, done, arg};
+    *flushing = (struct flushing){fs, id, thread, .done = done, .arg = arg};
     int failed = handle_failure(handle);
     if (failed < 0)
         flush_reply(flushing, failed);

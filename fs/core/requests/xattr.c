@@ -88,6 +88,8 @@ static void xattr_answer(struct xattr_get_op *op, int error, struct slice xattrs
     struct blob *names = NULL;
     if (error == 0 && op->name) {
         answer.error = xattr_get(xattrs, blob_slice(op->name), &answer.bytes);
+        if (slice_equal(blob_slice(op->name), slice_str(ACL_ACCESS)))
+            inode_note_acl(op->inode, acl_access_in(xattrs));
     } else if (error == 0) {
         names = xattr_names(xattrs);
         answer.bytes = blob_slice(names);

@@ -23,6 +23,7 @@ enum {
     FRESH_MS = 50,                   /* a lookup's result serves the next open */
     LISTED_MS = 200,                 /* a listing serves its reader's lookups */
     CREATE_DELAY_MS = 100,           /* a plain create waits so long for its first write */
+    ATTRIBUTES_DELAY_MS = 20,        /* a change of attributes waits so long for a flush */
     EMPTY_DELAY_MS = 500,            /* a redirection waits so long for a write */
     PUBLISH_DELAY_MS = 5000,         /* writes wait so long for a flush */
     REPLACE_DELAY_MS = 30000,        /* the same, where they replace what was not empty */
@@ -119,6 +120,8 @@ struct fs {
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
     void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
     void (*lost)(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
+    void (*read)(struct content *content, uint64_t offset, size_t size, fs_done_fn *done,
+                 void *arg);
     struct inode *root;
     struct list sibling;         /* in face.leftovers; see leftovers_join() */
     struct log_limit late_calls; /* see fs_log_late() */

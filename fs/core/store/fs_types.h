@@ -13,6 +13,15 @@
 struct fs;
 
 enum { FS_ROOT = 1, FS_TIMEOUT_MS = 30000, FS_KNOWN_MAX = 1 << 17 };
+enum { FS_ATTR_MS = 20 }; /* how long the kernel may cache the attributes from a lookup */
+
+/* The node's lease on a key. It ends early if either hash is reported, or FS_ALL_LEASES. */
+struct fs_lease {
+    struct toystore_op version;
+    uint64_t until_ns;
+    uint64_t hashes[2];
+};
+#define FS_ALL_LEASES UINT64_MAX
 
 /* The scope of locks: all mounts; this mount only, handled by the kernel; or locks are refused. */
 enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
@@ -60,6 +69,13 @@ struct fs_config {
      * calls `done`, which may be NULL, but never before returning. NULL: there is no page cache. */
     void (*drop_pages)(void *arg, uint64_t node, uint64_t offset, uint64_t size,
                        void (*done)(void *done_arg), void *done_arg);
+    /* Puts one byte into the kernel's page cache, which extends the kernel's size of the file to
+     * include it. Runs in order with drop_pages, and calls `done` like it. May be NULL. */
+    void (*store_byte)(void *arg, uint64_t node, uint64_t offset, uint8_t byte,
+                       void (*done)(void *done_arg), void *done_arg);
+    /* Returns true if the node has a lease on `key`. NULL: a version that was just read counts as
+     * current, and open files with local changes do not follow other mounts. */
+    bool (*find_lease)(void *arg, struct slice key, struct fs_lease *ret);
     /* Makes the kernel write back the pages that the process (0: unknown) has changed through
      * mappings of `node` and other files. Calls `done` when all those writes have arrived, but
      * never before returning. NULL: there are no mappings. */
@@ -79,6 +95,8 @@ struct fs_config {
     bool (*process_has_ended)(uint32_t process);
     /* Returns true if the thread closes its files because it ends. NULL: it never does. */
     bool (*is_exiting)(uint32_t thread);
+    /* Returns true if the thread is known to have the supplementary group `gid`. May be NULL. */
+    bool (*is_in_group)(uint32_t thread, uint32_t gid);
     /* Returns a hash of the name of the thread's program, or 0 if it is unknown. May be NULL. */
     uint64_t (*program_of)(uint32_t thread);
     /* Returns 1 if the thread's descriptor `fd` refers to the file with these attributes, 0 if it
@@ -110,7 +128,7 @@ struct fs_caller {
     uint32_t pid;   /* 0: unknown */
     uint32_t umask; /* applies to a new entry unless there is a default ACL (store/acl.h) */
     /* This write, truncation or chown clears S_ISUID, and also S_ISGID if the file is
-     * group-executable. */
+     * group-executable or the caller is outside its group. */
     bool kills_set_id;
     bool writes_back; /* the kernel is writing back pages changed through a mapping */
 };

@@ -70,16 +70,28 @@ void dentry_hooks_install(struct dentry_hooks *hooks)
     hooks->ops->dentries = dentry_cache_new(&config);
 }
 
+bool dentry_hooks_find_lease(const struct dentry_hooks *hooks, struct slice key,
+                             struct fs_lease *ret)
+{
+    struct entry_lease lease;
+    if (!lease_hook_find(hooks->ops->node->driver, key, &lease))
+        return false;
+    *ret = (struct fs_lease){
+        lease.version, lease.until_us * 1000, {lease.key_hash, lease.leased_hash}};
+    return true;
+}
+
 static void hooks_on_lease_ended(void *arg, uint64_t hash)
 {
-    struct dentry_cache *cache = arg;
+    const struct ops *ops = arg;
     if (hash == LEASE_HOOK_ALL)
-        dentry_cache_revoke_all(cache);
+        dentry_cache_revoke_all(ops->dentries);
     else
-        dentry_cache_revoke(cache, hash);
+        dentry_cache_revoke(ops->dentries, hash);
+    attr_grants_revoke(ops->fs, hash == LEASE_HOOK_ALL ? FS_ALL_LEASES : hash);
 }
 
 void dentry_hooks_start(struct dentry_hooks *hooks)
 {
-    lease_hook_set(hooks->ops->node->driver, hooks_on_lease_ended, hooks->ops->dentries);
+    lease_hook_set(hooks->ops->node->driver, hooks_on_lease_ended, hooks->ops);
 }

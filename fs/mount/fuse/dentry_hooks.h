@@ -21,4 +21,8 @@ void dentry_hooks_install(struct dentry_hooks *hooks);
 /* Starts following the node's leases. Call it on the node's thread, before the first request. */
 void dentry_hooks_start(struct dentry_hooks *hooks);
 
+/* Returns true if the node has a lease on `key`. Its early end goes to attr_grants_revoke(). */
+bool dentry_hooks_find_lease(const struct dentry_hooks *hooks, struct slice key,
+                             struct fs_lease *ret);
+
 #endif

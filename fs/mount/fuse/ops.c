@@ -220,8 +220,10 @@ static void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
         fuse_reply_open(req, file);
         return;
     }
-    fs_open(fs_of(req), ino, file->flags & ~FS_OPEN_WHOLE, caller_of(req), request_done,
-            request_begin(req, REPLY_OPEN, file));
+    struct request *request = request_begin(req, REPLY_OPEN, file);
+    if (request->view == NULL) /* the reply makes the kernel truncate or discard its pages */
+        request->changed = ino;
+    fs_open(fs_of(req), ino, file->flags & ~FS_OPEN_WHOLE, caller_of(req), request_done, request);
 }
 
 static void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,

@@ -18,9 +18,8 @@ enum { CALLER_CHECK_MS = 200, HIDDEN_GRACE_MS = 1000, SWEEP_GRACE_MS = 5000, STA
 enum { LATE_MS = 500 }; /* half of the shortest -o timeout */
 
 /* How long the kernel may cache the attributes that come with a lookup, in seconds. This saves
- * GETATTR requests between open and close. A reader never sees new data cut at an old size, because
- * each path walk looks a file up again, and `invalidate` covers other changes. */
-#define ATTR_SECONDS 0.02
+ * GETATTR requests between open and close; see inodes/attr_lease.c. */
+#define ATTR_SECONDS (FS_ATTR_MS / 1000.0)
 
 /* ---- lifetime and interruption ---- */
 

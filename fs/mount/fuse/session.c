@@ -3,6 +3,7 @@
 #include "mount/fuse/session_priv.h"
 #include "mount/caller.h"
 #include "mount/fuse/dentry_cache.h"
+#include "mount/fuse/store_byte.h"
 #include "mount/watchdog.h"
 #include "mount/mappings.h"
 #include "mount/mount_table.h"
@@ -127,6 +128,20 @@ static void drop_now(void *arg, uint64_t node, uint64_t offset, uint64_t size)
 {
     struct session *session = arg;
     fuse_lowlevel_notify_inval_inode(session->fuse, node, (off_t)offset, (off_t)size);
+}
+
+static void store_byte(void *arg, uint64_t node, uint64_t offset, uint8_t byte,
+                       void (*done)(void *done_arg), void *done_arg)
+{
+    const struct session *session = arg;
+    store_byte_queue(session->queues[QUEUE_PAGES],
+                     (struct byte_store){session->fuse, node, offset, byte, done, done_arg});
+}
+
+static bool find_lease(void *arg, struct slice key, struct fs_lease *ret)
+{
+    const struct session *session = arg;
+    return session->node != NULL && dentry_hooks_find_lease(&session->dentry_hooks, key, ret);
 }
 
 /* One request to write back the shared mappings of a process. */
@@ -254,6 +269,8 @@ static void make_fs(struct session *session)
                                .report = report,
                                .invalidate = invalidate,
                                .drop_pages = drop_pages,
+                               .store_byte = store_byte,
+                               .find_lease = find_lease,
                                .write_back = write_back,
                                .quotas = FS_QUOTAS_ENFORCE,
                                .locks = session->config.locks == LOCKS_CLUSTER,
@@ -262,6 +279,7 @@ static void make_fs(struct session *session)
                                .process_parent = process_parent,
                                .process_has_ended = process_has_ended,
                                .is_exiting = caller_is_exiting,
+                               .is_in_group = caller_is_in_group,
                                .program_of = caller_program,
                                .has_descriptor = has_descriptor,
                                .lost = report_loss,

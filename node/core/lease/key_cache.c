@@ -252,7 +252,7 @@ bool lease_report_find(const struct core *core, struct slice key, struct entry_l
                                 .key_hash = hash64(key),
                                 .leased_hash =
                                     hash64(cached ? key : dir_lease_key(&listed, key_parent(key)))};
-    return entry.kind == TOYSTORE_DIRECTORY && !(entry.attributes.flags & TOYSTORE_FLAG_MOVING);
+    return entry.kind != TOYSTORE_TOMBSTONE && !(entry.attributes.flags & TOYSTORE_FLAG_MOVING);
 }
 
 void lease_report_enable(struct core *core)

@@ -1,6 +1,6 @@
 /* lease_report: lets a second cache rely on this node's leases (PROTOCOL 10). The mount uses it for
- * the kernel's cache of directory entries. Keys are identified by their hash64(), so a collision
- * can only end a lease early. key_cache.c implements it. */
+ * the kernel's cache of entries and attributes. Keys are identified by their hash64(), so a
+ * collision can only end a lease early. key_cache.c implements it. */
 #ifndef TOYSTORE_CORE_LEASE_LEASE_REPORT_H
 #define TOYSTORE_CORE_LEASE_LEASE_REPORT_H
 
@@ -10,7 +10,7 @@
 
 struct core;
 
-/* A lease that covers the entry of a directory. It ends early when either hash is reported. */
+/* A lease that covers an entry or a file record. It ends early when either hash is reported. */
 struct entry_lease {
     struct toystore_op version; /* of the entry */
     uint64_t until_us;          /* its regular end, by the clock of the core's events */
@@ -18,7 +18,7 @@ struct entry_lease {
     uint64_t leased_hash;       /* of what the replicas recall: that key, or its parent's listing */
 };
 
-/* Returns true and fills *ret if `key` is a directory that is not being renamed, and this node has
+/* Returns true and fills *ret if `key` exists and has no intent record, and this node has
  * a lease on it or on the listing of its parent. */
 bool lease_report_find(const struct core *core, struct slice key, struct entry_lease *ret);
 

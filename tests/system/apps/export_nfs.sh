@@ -74,6 +74,10 @@ done
 # What others change shows at once.
 ts 1 put files/small "changed elsewhere" && ts 1 put files/new "made elsewhere" || fail "put"
 [ "$(nfs-cat "$v4/small?version=4")" = "changed elsewhere" ] || fail "a client reads what was replaced"
+for text in "first" "second and longer" "third"; do # version 3 has no open, so the server keeps its descriptor
+    ts 1 put files/small "$text" || fail "put"
+    [ "$(timeout 20 nfs-cat "$v3/small?version=3")" = "$text" ] || fail "version 3: a client reads what was replaced"
+done
 nfs-ls "$v4?version=4" | grep -q " new$" || fail "a client does not see a new file"
 
 # A client waits with the begin of the file until somebody reads more of it.

@@ -32,13 +32,13 @@ ACTIONS = {
 }
 
 
-def run_as(uid, action, path):
+def run_as(uid, action, path, groups=()):
     child = os.fork()
     if child == 0:
         status = 1
         try:
             if uid:
-                os.setgroups([])
+                os.setgroups(groups)
                 os.setgid(uid)
                 os.setuid(uid)
             action(path)
@@ -65,4 +65,21 @@ for name, (action, owner, root_mode, user_mode) in ACTIONS.items():
         if not done or mode != wanted or kept != (name in ("a new mode", "a look")):
             failures += 1
             print(f"{name}, uid {uid}: done {done}, mode {mode:o}, capability {kept}")
+
+# Without group execution, the set-group-ID bit goes only if the writer is outside the file's group.
+CHANGES = {name: ACTIONS[name][0] for name in ("a write", "a write through pages", "a truncation", "an open with O_TRUNC")}
+CHANGES["an allocation"] = lambda path: os.posix_fallocate(os.open(path, os.O_WRONLY), 0, 100)
+GROUP = 2000
+for name, action in CHANGES.items():
+    for uid, groups, wanted in ((0, (), 0o2666), (USER, (7, GROUP), 0o2666), (USER, (7,), 0o666)):
+        path = f"{directory}/{name} {uid} {groups}"
+        with open(path, "wb") as file:
+            file.write(b"content")
+        os.chown(path, 0, GROUP)
+        os.chmod(path, 0o2666)
+        done = run_as(uid, action, path, groups)
+        mode = os.stat(path).st_mode & 0o7777
+        if not done or mode != wanted:
+            failures += 1
+            print(f"{name}, uid {uid}, groups {groups}: done {done}, mode {mode:o}")
 sys.exit(1 if failures else 0)

@@ -177,7 +177,7 @@ static void the_chmod_of_another_process_is_reported_when_it_is_dropped(void **s
 {
     (void)state;
     uint64_t handle = write_unpublished();
-    fs_setattr(writer, lookup(writer, "f"), 0, &(struct stat){.st_mode = 0600}, FS_SET_MODE,
+    fs_setattr(writer, lookup(writer, "f"), 0, &(struct stat){.st_mode = 0666}, FS_SET_MODE,
                (struct fs_caller){.pid = user.pid + 1}, keep, NULL);
     assert_int_equal(ended(), 0);
     store.put_fails = TOYSTORE_NO_SPACE;
