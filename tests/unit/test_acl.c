@@ -152,8 +152,7 @@ static void check_reduced_chmod(struct slice acl, uint32_t old_mode, uint32_t wa
     assert_int_equal(implied, mode);
     assert_int_equal(acl_as_mode(new_acl, mode) & ~wanted, 0);
     assert_int_equal(shown & wanted & ~acl_as_mode(new_acl, mode), 0);
-    unsigned left = (wanted >> 6 | wanted >> 3 | wanted) & 7;
-    unsigned taken_from_all = (shown >> 6 | shown >> 3 | shown) & 7 & ~left;
+    unsigned left = (wanted >> 3 | wanted) & 7;
     for (unsigned user = 0; user < USER_KINDS; user++) {
         unsigned before = rights_by_acl(acl, old_mode, user);
         unsigned after = rights_on_linux(new_acl, mode, user);
@@ -161,15 +160,13 @@ static void check_reduced_chmod(struct slice acl, uint32_t old_mode, uint32_t wa
         if ((user & (IS_NAMED | IN_NAMED_GROUP)) == 0)
             assert_int_equal(after, rights_by_mode(wanted, user));
         assert_int_equal(after & ~(before | stated), 0);
-        assert_int_equal(after & taken_from_all, 0);
-        if (shown & ~wanted & 070)
-            assert_int_equal(after & ~(wanted >> 3 | wanted), 0);
+        assert_int_equal(after & ~left, 0);
         if (user & IS_NAMED) /* its entry, which is the second, still denies */
             assert_int_equal(after & ~acl.data[4 + 8 + 2], 0);
-        bool keeps_rest = ((shown ^ wanted) & 077) == 0 && taken_from_all == 0;
+        bool keeps_rest = ((shown ^ wanted) & 077) == 0;
         bool only_adds = (shown & ~wanted) == 0 && (user & IN_NAMED_GROUP) == 0;
         if ((user & IS_NAMED) && (keeps_rest || only_adds))
-            assert_int_equal(before & ~after, 0);
+            assert_int_equal(before & left & ~after, 0);
     }
     blob_unref(&changed);
 }

@@ -183,22 +183,13 @@ uint32_t acl_as_mode(struct slice access_acl, uint32_t mode)
     return (mode & ~(uint32_t)(S_IRWXG | S_IRWXO)) | group << 3 | other;
 }
 
-/* Returns the permissions (0 to 7) that `mode` gives to any of its three classes. */
-static uint32_t of_any_class(uint32_t mode)
-{
-    return (mode >> 6 | mode >> 3 | mode) & S_IRWXO;
-}
-
 /* Returns the mask after a chmod from the reduced mode `shown` to `wanted`. */
 static uint32_t mask_after_chmod(uint32_t mask, uint32_t shown, uint32_t wanted)
 {
-    uint32_t group = wanted >> 3 & S_IRWXO, other = wanted & S_IRWXO, removed = shown & ~wanted;
-    if ((removed & S_IRWXG) || ((removed & S_IRWXO) && group == 0)) /* as in chmod 600 */
-        mask &= group | other;
-    mask &= ~of_any_class(shown) | of_any_class(wanted); /* as in chmod a-w */
+    uint32_t group = wanted >> 3 & S_IRWXO, other = wanted & S_IRWXO;
     /* The reduced mode shows for others only what the mask lets named users have too. This also
      * keeps the mask from being empty, with which Linux would ignore the entries that deny. */
-    return mask | group | (other & ~shown);
+    return group | (other & (mask | ~shown));
 }
 
 struct blob *acl_chmod_reduced(struct slice access_acl, uint32_t old_mode, uint32_t *mode)

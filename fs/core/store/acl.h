@@ -29,9 +29,9 @@ struct blob *acl_chmod(struct slice access_acl, uint32_t mode);
 /* Like acl_chmod(), for a caller that has seen only the reduced form of `old_mode`. `mode` is the
  * requested mode on input, and the mode to store on output. The ACL may lose entries.
  *
- * The owner, the group and others get the requested bits. Named users and groups keep their rights,
- * unless the chmod takes a permission from the group or from everybody, or leaves only the owner
- * any. They gain no permission that the requested mode, or their entry, withholds from them. */
+ * The owner, the group and others get the requested bits. Named users and groups keep only the
+ * rights that the group or others get. They gain no permission that the requested mode, or their
+ * entry, withholds from them. */
 struct blob *acl_chmod_reduced(struct slice access_acl, uint32_t old_mode, uint32_t *mode);
 
 /* Updates `mode` to match a new ACL_ACCESS. Returns 1 if the ACL must be stored, 0 if it is

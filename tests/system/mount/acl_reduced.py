@@ -81,13 +81,13 @@ def check_changes() -> None:
     readable = f"u::rw,u:{NAMED}:rw,g::r,m::rw,o::-"
     masked = f"u::rw,u:{NAMED}:rw,g::r,m::-,o::-"
     denied = f"u::rw,u:{NAMED}:-,g::r,m::r,o::r"
-    cases = [(SHARED, "chmod u+x f", "700", ["rw", "", ""]),
-             (SHARED, "chmod --reference f f", "600", ["rw", "", ""]),
-             (SHARED, "chmod -R g+r .", "640", ["rw", "r", ""]),
-             (SHARED, "chmod a-w f", "400", ["r", "", ""]),
+    cases = [(SHARED, "chmod u+x f", "700", ["", "", ""]),
+             (SHARED, "chmod 600 f", "600", ["", "", ""]),
+             (SHARED, "chmod -R g+r .", "640", ["r", "r", ""]),
+             (SHARED, "chmod a-w f", "400", ["", "", ""]),
              (SHARED, f"chown {OWNER} f && echo more >>f", "600", ["rw", "", ""]),
              (readable, "chmod 600 f", "600", ["", "", ""]),
-             (readable, "chmod 644 f", "644", ["rw", "r", "r"]),
+             (readable, "chmod 644 f", "644", ["r", "r", "r"]),
              (masked, "chmod u+x f", "700", ["", "", ""]),
              (masked, "chmod 640 f", "640", ["", "r", ""]),
              (denied, "chmod 600 f", "600", ["", "", ""]),
