@@ -328,8 +328,9 @@ void content_hold(struct content *content, struct toystore_op only_over);
 void content_require_xattr(struct content *content, const char *name);
 void content_publish_later(struct content *content, unsigned ms);
 /* Publishes the logged changes of mode, owner, ACL and times, and calls `done` (may be NULL). While
- * the contents are being replaced, these changes are applied to the published contents, and no
- * publication may be in progress. Otherwise this is content_publish(). */
+ * the contents are being replaced, these changes are applied to the published contents, as far as
+ * image_withhold() allows, and no publication may be in progress. Otherwise this is
+ * content_publish(). */
 void content_publish_attributes(struct content *content, waitq_fn *done, void *arg);
 /* Does the same after ATTRIBUTES_DELAY_MS, unless a publication has begun by then. */
 void content_publish_attributes_later(struct content *content);

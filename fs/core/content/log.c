@@ -35,6 +35,13 @@ void changes_add(struct changes *changes, struct change change, size_t frozen)
     changes->items[changes->count++] = change;
 }
 
+void changes_prepend(struct changes *changes, struct change change)
+{
+    ARRAY_RESERVE(changes->items, changes->count, changes->capacity, 4);
+    memmove(changes->items + 1, changes->items, changes->count++ * sizeof *changes->items);
+    changes->items[0] = change;
+}
+
 void change_free(struct change *change)
 {
     if (change->segment)
@@ -191,12 +198,19 @@ static void set_mode(struct image *image, const struct change *change)
     image->xattrs = xattrs;
 }
 
+static void set_mode_to(struct image *image, uint32_t mode)
+{
+    set_mode(image, &(struct change){.attributes.mode = mode});
+}
+
 static void set_attributes(struct image *image, const struct change *change)
 {
     struct toystore_attributes *to = &image->attributes;
     const struct toystore_attributes *from = &change->attributes;
     if (change->set & SET_MODE)
         set_mode(image, change);
+    if (change->set & ADD_MODE)
+        set_mode_to(image, to->mode | from->mode);
     if (change->set & SET_UID)
         to->uid = from->uid;
     if (change->set & SET_GID)
@@ -307,6 +321,34 @@ bool change_restricts(const struct change *change, const struct image *image)
         !slice_equal(acl, acl_access_in(blob_slice(after.xattrs)));
     image_free(&after);
     return restricts;
+}
+
+/* Returns true if the ACLs of two images differ in more than their modes do. */
+static bool has_other_acl(const struct image *image, const struct image *old)
+{
+    struct image same_mode = {.attributes = old->attributes, .xattrs = blob_ref(old->xattrs)};
+    set_mode_to(&same_mode, image->attributes.mode);
+    bool differs = !slice_equal(acl_access_in(blob_slice(image->xattrs)),
+                                acl_access_in(blob_slice(same_mode.xattrs)));
+    image_free(&same_mode);
+    return differs;
+}
+
+uint32_t image_withhold(struct image *image, const struct image *old)
+{
+    const uint32_t read = S_IRGRP | S_IROTH, set_id = S_ISUID | S_ISGID;
+    const struct toystore_attributes *from = &old->attributes, *to = &image->attributes;
+    bool was_public =
+        (from->mode & read) == read && acl_access_in(blob_slice(old->xattrs)).size == 0;
+    uint32_t exposing = (read | set_id) & ~from->mode;
+    if (to->uid != from->uid || to->gid != from->gid)
+        exposing |= set_id;
+    if (!was_public && (to->gid != from->gid || has_other_acl(image, old)))
+        exposing |= read;
+    uint32_t withheld = to->mode & exposing;
+    if (withheld != 0)
+        set_mode_to(image, to->mode & ~withheld);
+    return withheld;
 }
 
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to)

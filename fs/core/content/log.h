@@ -37,7 +37,8 @@ enum {
     /* Of a CHANGE_XATTR that describes the contents: it applies only while the file has the content
      * version, size and mtime in `attributes`, and leaves the ctime alone. */
     IF_UNWRITTEN = 128,
-    MODE_IS_REDUCED = 256 /* with SET_MODE: the caller cannot see the ACL (store/acl.h) */
+    MODE_IS_REDUCED = 256, /* with SET_MODE: the caller cannot see the ACL (store/acl.h) */
+    ADD_MODE = 512         /* set the bits of the given mode, and keep the others */
 };
 
 struct change {
@@ -82,8 +83,14 @@ bool change_is_of_attributes(const struct change *change);
 /* Moves the changes of attributes to the front of the log, and returns their number. Each leaves
  * its mtime and ctime in its old place, where they override those of earlier writes. */
 size_t changes_hoist_attributes(struct changes *changes);
+/* Inserts a change before all others, and takes over its references. */
+void changes_prepend(struct changes *changes, struct change change);
 /* Returns true if the change may take a permission away from some user of `image`. */
 bool change_restricts(const struct change *change, const struct image *image);
+
+/* `image` has the contents of `old`, but attributes that are meant for other contents. Clears the
+ * read and set-id bits that would expose the old contents, and returns them. */
+uint32_t image_withhold(struct image *image, const struct image *old);
 
 void image_apply(struct image *image, const struct change *change);
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to);

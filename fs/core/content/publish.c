@@ -214,6 +214,12 @@ static void take_over(struct publication *publication)
     publication->target = (struct image){0};
     content_drop_log(content, content->frozen);
     content->frozen = 0;
+    if (publication->withheld != 0)
+        changes_prepend(&content->log,
+                        (struct change){.type = CHANGE_SET,
+                                        .set = ADD_MODE,
+                                        .attributes.mode = publication->withheld,
+                                        .time_ns = content->base.image.attributes.ctime_ns});
     /* Only now does the view stop using the replaced version (chunks/reclaim.c). */
     content->base.at_ns = max_u64(content->base.at_ns, publication->replaced_ns);
     content_rebase(content);
@@ -460,13 +466,21 @@ static void freeze_all(struct publication *publication)
     content->outbox->failed = 0;
 }
 
+void publish_replay(struct publication *publication)
+{
+    const struct content *content = publication->content;
+    image_replay(&publication->target, &content->log, 0, content->frozen);
+    if (publication->scope == PUBLISH_ATTRIBUTES)
+        publication->withheld = image_withhold(&publication->target, &content->base.image);
+}
+
 static void freeze_attributes(struct publication *publication)
 {
     struct content *content = publication->content;
     publication->upto = content->published;
     content->frozen = changes_hoist_attributes(&content->log);
     image_copy(&publication->target, &content->base.image);
-    image_replay(&publication->target, &content->log, 0, content->frozen);
+    publish_replay(publication);
 }
 
 static void freeze_log(struct publication *publication)

@@ -67,6 +67,7 @@ enum publish_scope {
 struct publication {
     uint8_t state; /* enum publish_step */
     enum publish_scope scope;
+    uint32_t withheld; /* mode bits that wait for the new contents; see image_withhold() */
     struct fs *fs;
     struct content *content; /* a reference */
     struct image target;     /* the version to publish */
@@ -192,6 +193,8 @@ static inline void publish_end_put(struct publication *publication,
 publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
 /* Ends the publication of a file that has lost its name. */
 publish_step_fn publish_end_unlinked;
+/* Applies the frozen changes to the target, which is a copy of the base. */
+void publish_replay(struct publication *publication);
 /* The callback of a load: continues with REBASE, or ends with the error. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */

@@ -165,7 +165,7 @@ void publish_rebase(struct publication *publication)
     publication->mtime_ns = content->base.image.attributes.mtime_ns;
     image_copy(&publication->target, &content->base.image);
     if (!publication->included)
-        image_replay(&publication->target, &content->log, 0, content->frozen);
+        publish_replay(publication);
     publish_next(publication, PUBLISH_PREPARE);
 }
 

@@ -102,12 +102,36 @@ static void an_unfinished_overwrite_stays_private(void **state)
         assert_int_equal(set_mode(0600), 0);
         assert_int_equal(stat_in(reader).st_mode, S_IFREG | 0600);
         check_large(reader, "f", large, sizes[i]);
-        assert_int_equal(set_mode(0644), 0);
+        assert_int_equal(set_mode(0700), 0);
         pass_ms(PUBLISH_DELAY_MS);
-        assert_int_equal(stat_in(reader).st_mode, S_IFREG | 0644);
+        assert_int_equal(stat_in(reader).st_mode, S_IFREG | 0700);
         check_large(reader, "f", large, sizes[i]);
         close_file(handle);
         assert_string_equal(cat(reader, "f"), "new");
+    }
+}
+
+static void permissions_for_new_contents_do_not_expose_the_old(void **state)
+{
+    static const struct {
+        mode_t old, wanted, meanwhile;
+        gid_t group;
+    } cases[] = {{0600, 0644, 0600, 1000}, {0640, 0604, 0600, 1000}, {0755, 04755, 0755, 1000},
+                 {0640, 0640, 0600, 5},    {0644, 0644, 0644, 5},    {06755, 06755, 0755, 5}};
+    (void)state;
+    write_large(writer, "f", large, LARGE);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct stat old = {.st_mode = cases[i].old, .st_gid = 1000};
+        assert_int_equal(set(old, FS_SET_MODE | FS_SET_GID), 0);
+        uint64_t handle = open_file(writer, "f", O_RDWR | O_TRUNC);
+        assert_int_equal(write_at(writer, handle, 0, "new", 0), 0);
+        assert_int_equal(set((struct stat){.st_gid = cases[i].group}, FS_SET_GID), 0);
+        assert_int_equal(set_mode(cases[i].wanted), 0);
+        pass_ms(ATTRIBUTES_DELAY_MS);
+        assert_int_equal(stat_in(reader).st_mode, S_IFREG | cases[i].meanwhile);
+        assert_int_equal(stat_in(writer).st_mode, S_IFREG | cases[i].wanted);
+        close_file(handle);
+        assert_int_equal(stat_in(reader).st_mode, S_IFREG | cases[i].wanted);
     }
 }
 
@@ -159,6 +183,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(a_removed_permission_is_published_before_the_reply),
                                        TEST(other_changes_wait_briefly_for_a_close),
                                        TEST(an_unfinished_overwrite_stays_private),
+                                       TEST(permissions_for_new_contents_do_not_expose_the_old),
                                        TEST(an_mtime_keeps_its_place_among_the_writes),
                                        TEST(a_failed_chmod_has_no_effect_and_keeps_the_writes),
                                        TEST(an_overwrite_survives_a_chmod_with_an_unknown_outcome)};
