@@ -244,6 +244,10 @@ bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
 bool inode_has_local_state(const struct inode *inode);
 /* Returns true if the file has local state, but its changes may be replayed on a newer version. */
 bool inode_may_rebase(const struct inode *inode);
+/* Returns true if the loaded content is older than the cached version, as when it is being read. It
+ * then shows the mode, owner and ACL of the cached version, by which the kernel judges all calls.
+ */
+bool inode_holds_old_version(const struct inode *inode);
 enum version_asker { ASKER_READS, ASKER_STATS }; /* a read or seek on a handle; a stat or lookup */
 /* Switches an open file to the newest version, `seen`. Unless that version only appends, the switch
  * requires that no reader is in the middle of the old one, because the kernel has read ahead.
@@ -289,8 +293,8 @@ void inode_note_resized(struct inode *inode, uint64_t size);
 void inode_note_extended(struct inode *inode, uint64_t end);
 /* Records the access ACL, possibly empty, that the kernel gets for its permission checks. */
 void inode_note_acl(struct inode *inode, struct slice acl);
-/* Returns true if the kernel has checked an open against another mode, owner or ACL than the
- * loaded file has, or, with `needs_size`, takes the file for longer. Only a reply corrects that. */
+/* Returns true if the kernel has another mode, owner or ACL than the loaded file has, or, with
+ * `needs_size`, takes the file for longer. Only a reply corrects that. */
 bool inode_is_misjudged(const struct inode *inode, bool needs_size);
 
 /* Invalidates the kernel's cached attributes. */

@@ -48,6 +48,9 @@ void inode_stat(const struct inode *inode, struct stat *attr)
     const struct content *content = content_loaded(inode) ? inode->content : NULL;
     const struct toystore_attributes *from =
         content ? &content->view.attributes : &inode->seen.attributes;
+    const struct image *access = content && !inode_holds_old_version(inode) ? &content->view : NULL;
+    const struct toystore_attributes *owner =
+        access ? &access->attributes : &inode->seen.attributes;
     int64_t mtime_ns = from->mtime_ns, ctime_ns = from->ctime_ns;
     if (S_ISDIR(from->mode) && !inode_is_unlinked(inode)) {
         mtime_ns = dir_times_effective(inode->fs, inode_prefix(inode), mtime_ns);
@@ -58,10 +61,10 @@ void inode_stat(const struct inode *inode, struct stat *attr)
         links = 1;
     *attr = (struct stat){
         .st_ino = number_of(inode),
-        .st_mode = inode_shown_mode(inode, content ? &content->view : NULL),
+        .st_mode = inode_shown_mode(inode, access),
         .st_nlink = links,
-        .st_uid = from->uid,
-        .st_gid = from->gid,
+        .st_uid = owner->uid,
+        .st_gid = owner->gid,
         .st_rdev = S_ISREG(from->mode) ? 0 : from->rdev, /* a file's rdev describes holes */
         .st_size = (off_t)from->size,
         .st_blksize = 4096,

@@ -7,8 +7,8 @@
  * byte in the page cache, which raises the kernel's size unconditionally. In this order, a dirty
  * page is written back only up to the old size.
  *
- * Only a reply can lower that size, and the kernel then drops the pages itself. The round of a file
- * that has shrunk is therefore deferred until such a reply has had time to arrive. */
+ * Only a reply can lower that size or change the permissions, and the kernel then drops the pages
+ * itself. The round is therefore deferred until such a reply has had time to arrive. */
 #include "fs/core/inodes/inode.h"
 
 #include <stdlib.h>
@@ -68,18 +68,16 @@ static void round_on_read(void *arg, const struct fs_answer *answer)
                        *(const uint8_t *)answer->iov[0].iov_base, round_on_stored, refresh);
 }
 
-static bool may_be_cut_short(const struct inode *inode)
+static bool may_be_cut_short(const struct inode *inode, uint64_t size)
 {
-    return inode->fs->config.store_byte != NULL &&
-           inode->kernel.size_min < inode->content->view.attributes.size;
+    return inode->fs->config.store_byte != NULL && inode->kernel.size_min < size;
 }
 
 static void round_on_dropped(void *arg)
 {
     struct kernel_refresh *refresh = arg;
     struct content *content = refresh->content;
-    refresh->stored_size = content->view.attributes.size;
-    if (may_be_cut_short(content->inode))
+    if (may_be_cut_short(content->inode, refresh->stored_size))
         content->fs->read(content, refresh->stored_size - 1, 1, round_on_read, refresh);
     else
         round_end(refresh);
@@ -88,6 +86,8 @@ static void round_on_dropped(void *arg)
 static void round_begin(struct kernel_refresh *refresh)
 {
     refresh->begun = refresh->wanted;
+    /* A page that is read during the round ends with zeros where the file grows afterwards. */
+    refresh->stored_size = refresh->content->view.attributes.size;
     inode_drop_pages(refresh->content->inode, 0, 0, round_on_dropped, refresh);
 }
 
@@ -120,7 +120,7 @@ void inode_refresh_kernel(struct inode *inode, enum refresh_cause cause)
     if (inode->fs->config.drop_pages == NULL || inode->paged_opens == 0)
         return;
     want_round(inode);
-    if (cause == REFRESH_BEFORE_REPLY && inode->kernel.size > size) {
+    if (cause == REFRESH_BEFORE_REPLY && inode_is_misjudged(inode, true)) {
         inode_hold(inode);
         fs_pause(inode->fs, DEFERRAL_MS, deferral_on_timer, inode);
     } else {
@@ -149,7 +149,8 @@ void inode_refresh_for_attr(struct inode *inode, waitq_fn *done, void *arg)
 
 void inode_refresh_for_open(struct inode *inode, waitq_fn *done, void *arg)
 {
-    if (inode->kernel.refresh == NULL && may_be_cut_short(inode))
+    if (inode->kernel.refresh == NULL &&
+        may_be_cut_short(inode, inode->content->view.attributes.size))
         want_round(inode);
     inode_wait_refreshed(inode, done, arg);
 }

@@ -22,6 +22,16 @@ bool inode_may_rebase(const struct inode *inode)
            content_doomed_ms(content) == 0 && op_equal(&content->file, &content->base.file);
 }
 
+bool inode_holds_old_version(const struct inode *inode)
+{
+    const struct content *content = inode->content;
+    const struct seen *seen = &inode->seen;
+    bool has_version = seen->kind == TOYSTORE_FILE || !op_none(&seen->record_op);
+    return content != NULL && content->loaded && !inode_has_local_state(inode) && has_version &&
+           op_equal(&seen->file, &content->base.file) && seen->at_ns > content->known_ns &&
+           !content_matches(content, seen);
+}
+
 struct follow_op {
     struct inode *inode; /* held */
     enum version_asker asker;

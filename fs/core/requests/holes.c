@@ -235,6 +235,7 @@ static void seek_continue(void *arg, int error)
     }
     if (seek_waits_for_appends(op, error) || seek_waits_for_mappings(op, error))
         return;
+    content_note_read(op->content); /* the caller goes on to read this version */
     uint64_t found = error == 0 ? max_u64(op->offset, op->start) : op->start;
     op->done(op->arg, &(struct fs_answer){.error = error, .offset = found});
     page_hold_free(&op->access.pages);

@@ -132,9 +132,9 @@ static void xattr_read(struct fs *fs, uint64_t id, struct blob *name, fs_done_fn
     struct xattr_get_op *op = base_alloc(sizeof *op);
     *op = (struct xattr_get_op){inode, name, done, arg};
     inode_hold(inode);
-    /* An open file may keep an older version. Its mode is safe only with that version's ACL. */
+    /* A mode is safe only with the ACL of the same version. */
     bool is_open_acl = slice_equal(blob_slice(name), slice_str(ACL_ACCESS)) && inode->content &&
-                       inode->content->loaded;
+                       inode->content->loaded && !inode_holds_old_version(inode);
     if (inode_has_local_state(inode) || is_open_acl)
         xattr_answer(op, 0, blob_slice(inode->content->view.xattrs));
     else if (inode_fresh(inode) &&

@@ -46,5 +46,5 @@ python3 "$(dirname "$0")/acl_reduced.py" "$work/with" "$work/other" "$(host 1)" 
     fail "a mount without -o acl grants more than an ACL, or shows another mode than expected"
 
 start_mount second --seed "$(host 1)" --host "$(host 10)" -o acl
-python3 "$(dirname "$0")/revoked.py" "$work/with" "$work/second" || fail "an open uses a permission that was revoked"
+python3 "$(dirname "$0")/revoked.py" "$work/with" "$work/second" || fail "a permission that was removed still works"
 exit 0

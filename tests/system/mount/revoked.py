@@ -1,7 +1,4 @@
-"""revoked.py MOUNT OTHER_MOUNT: an open obeys the permissions of the version that it gets.
-
-A process that is reading a file keeps its mount on the old version, so the kernel checks the next open against that.
-"""
+"""revoked.py MOUNT OTHER_MOUNT: a removed permission holds while a reader keeps the mount on an old version."""
 import os
 import struct
 import sys
@@ -9,6 +6,7 @@ from collections.abc import Callable
 
 USER = 1000
 mount, other = sys.argv[1:]
+Action = Callable[[str], None]
 
 
 def set_acl(path: str, user: int) -> None:
@@ -18,10 +16,19 @@ def set_acl(path: str, user: int) -> None:
     os.setxattr(path, "system.posix_acl_access", acl)
 
 
-def user_can_open(path: str) -> bool:
+def read(path: str) -> None:
+    os.close(os.open(path, os.O_RDONLY))
+
+
+def touch(path: str) -> None:
+    """Only the owner may set a time."""
+    os.utime(path, (1, 1))
+
+
+def user_can(use: Action, path: str) -> bool:
     os.seteuid(USER)
     try:
-        os.close(os.open(path, os.O_RDONLY))
+        use(path)
         return True
     except PermissionError:
         return False
@@ -29,7 +36,7 @@ def user_can_open(path: str) -> bool:
         os.seteuid(0)
 
 
-def check(name: str, grant: Callable[[str], None], revoke: Callable[[str], None]) -> None:
+def check(name: str, use: Action, grant: Action, revoke: Action, overwrites: bool) -> None:
     here, there = f"{mount}/{name}", f"{other}/{name}"
     with open(there, "wb") as file:
         file.write(bytes(8 << 20))
@@ -37,15 +44,20 @@ def check(name: str, grant: Callable[[str], None], revoke: Callable[[str], None]
     grant(there)
     with open(here, "rb") as reader:
         reader.read(1)
-        assert user_can_open(here), f"{name}: the permission is not granted"
+        assert user_can(use, here), f"{name}: the permission is not granted"
         revoke(there)
-        with open(there, "wb") as file:
-            file.write(b"secret")
-        assert not user_can_open(here), f"{name}: the user opens the new version"
+        if overwrites:
+            with open(there, "wb") as file:
+                file.write(b"secret")
+        assert not user_can(use, here), f"{name}: the user still has the permission"
 
 
 os.setgroups([])
 os.setegid(USER)
-check("mode", lambda path: os.chmod(path, 0o644), lambda path: os.chmod(path, 0o600))
-check("owner", lambda path: os.chown(path, USER, 0), lambda path: os.chown(path, 0, 0))
-check("acl", lambda path: set_acl(path, USER), lambda path: set_acl(path, USER + 1))
+CASES = {"mode": (read, lambda path: os.chmod(path, 0o644), lambda path: os.chmod(path, 0o600)),
+         "owner": (read, lambda path: os.chown(path, USER, 0), lambda path: os.chown(path, 0, 0)),
+         "times": (touch, lambda path: os.chown(path, USER, 0), lambda path: os.chown(path, 0, 0)),
+         "acl": (read, lambda path: set_acl(path, USER), lambda path: set_acl(path, USER + 1))}
+for case, actions in CASES.items():
+    check(case, *actions, overwrites=False)
+    check(case + " and contents", *actions, overwrites=True)
