@@ -237,7 +237,7 @@ WRITES: dict[str, Callable[[Descriptor, int, bytes], int]] = {
 def seek_extents(fd: int, whence: int) -> list[int]:
     """Alternates SEEK_DATA and SEEK_HOLE from offset 0, starting with `whence`. Returns the offsets up to ENXIO."""
     offsets: list[int] = []
-    while len(offsets) <= 2 or offsets[-1] > offsets[-2]:  # the first result may be 0, like the start
+    while len(offsets) <= 2 or offsets[-1] > offsets[-3]:  # one of two seeks may stay where it is
         try:
             offsets.append(os.lseek(fd, offsets[-1] if offsets else 0, whence))
         except OSError as error:

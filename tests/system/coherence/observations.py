@@ -53,7 +53,8 @@ def compare_extents(offsets: list[int], first_whence: int, version: Version) -> 
     size = len(version.data)
     if first_whence == os.SEEK_HOLE and size:
         offsets = offsets[1:] if offsets[:1] == [0] else [0, *offsets]
-    is_ascending = all(left < right for left, right in zip(offsets, offsets[1:]))
+    # A hole may be empty, because the next version with the same bytes may store its zeros as data.
+    is_ascending = offsets == sorted(offsets) and all(start < end for start, end in zip(offsets[::2], offsets[1::2]))
     if len(offsets) % 2 or not is_ascending or any(at > size or (at % HOLE_BLOCK and at != size) for at in offsets):
         return f"impossible extents: data at {offsets} in {size} bytes"
     bounds = [0, *offsets, size]
@@ -89,13 +90,20 @@ def note_times(got: os.stat_result, history: History, matches: list[Version]) ->
         matches[0].ctime_ns = got.st_ctime_ns
 
 
+def compare_permissions(got: os.stat_result, version: Version) -> str:
+    mode = stat.S_IMODE(got.st_mode)
+    if mode | (version.mode & version.optional_bits) != version.mode:
+        return f"wrong mode: {mode:o} instead of {version.mode:o}"
+    owner = got.st_uid, got.st_gid
+    return "" if owner == version.owner else f"wrong owner: {owner} instead of {version.owner}"
+
+
 def compare_stat(got: os.stat_result, history: History, version: Version) -> str:
     if difference := compare_size(got.st_size, version):
         return difference
-    if stat.S_IMODE(got.st_mode) != version.mode:
-        return f"wrong mode: {stat.S_IMODE(got.st_mode):o} instead of {version.mode:o}"
-    if (got.st_uid, got.st_gid) != version.owner:
-        return f"wrong owner: {(got.st_uid, got.st_gid)} instead of {version.owner}"
+    differences = [compare_permissions(got, other) for other in history.permitted_permissions(version)]
+    if all(differences):
+        return differences[-1]
     if not got.st_blocks and version.data.count(0) != len(version.data):
         return "no blocks: st_blocks is 0, so tar -S takes the file for one hole"
     return compare_times(got, history, version)

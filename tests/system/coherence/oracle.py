@@ -1,7 +1,7 @@
 """Decides which versions of a file an observer may see. An observer is a mount, or SERVER for get, HTTP and S3.
 
 A version is a set of changes, with the contents and attributes that the local file had after them. Every observation
-must match one whole version. Quotations are from toystore-semantics(7)."""
+must match one whole version, except that its mode and owner may be newer. Quotations are from toystore-semantics(7)."""
 import dataclasses
 import enum
 import time
@@ -14,6 +14,7 @@ from steps import INLINE_LIMIT
 SERVER = "server"
 MAX_RACING_APPENDS = 4  # each order of them is a version
 OLD_DATA_NS = 5 * 10**9
+READ_BITS = 0o044  # "New read and set-ID permissions wait for an unpublished overwrite."
 
 
 class Kind(enum.Enum):
@@ -31,6 +32,9 @@ class Change:
     handle: int
     began_ns: int
     appended: bytes = b""
+    empties: bool = False
+    by_command: bool = False
+    sets_mtime: bool = False  # it is a utimes
     follows: frozenset["Change"] = frozenset()  # what was published, or made by the same mount, before this change
     mtime_ns: int | None = None  # known from utimes, or from the first observation
 
@@ -44,6 +48,7 @@ class Version:
     changes: frozenset[Change] = frozenset()
     modified_by: Change | None = None  # the change that set the mtime; None after racing appends
     ctime_ns: int | None = None  # known from the first observation
+    optional_bits: int = 0  # of the mode
 
 
 class History:
@@ -53,6 +58,7 @@ class History:
         self.changes: list[Change] = []
         self.versions: list[Version] = []
         self.published: set[Change] = set()
+        self.revoked: set[Change] = set()  # changes that have removed a permission
         self.required: defaultdict[str, set[Change]] = defaultdict(set)  # what each observer must show
         self.seen: defaultdict[str, set[Change]] = defaultdict(set)  # what each observer has shown
         self.handles: Counter[str] = Counter()
@@ -79,6 +85,16 @@ class History:
         """An observer never goes back, because "a mount holds one version of a file at a time"."""
         floor = self.required[observer] | self.seen[observer]
         return [version for version in self.versions if version.changes >= floor and not self.lacks_appends(version)]
+
+    def permitted_permissions(self, version: Version) -> list[Version]:
+        """Returns the versions whose mode and owner may be shown with this one: "removed permissions at once"."""
+        known = version.changes if self.removed_ns else version.changes | self.published | self.revoked
+        floor = {change for change in known if change.kind is Kind.ATTRIBUTES}
+        return [other for other in self.versions if other.changes >= floor]
+
+    def permitted_xattrs(self, observer: str) -> list[Version]:
+        """An open file keeps only its contents, so reading an extended attribute tells nothing about them."""
+        return [version for version in self.versions if version.changes >= self.required[observer]]
 
     def lacks_appends(self, version: Version) -> bool:
         """"An open file shows remote appends at once." It may stay behind any other change, until the next open."""
@@ -114,10 +130,32 @@ class History:
             self.versions = [version for version in self.versions if version.changes.isdisjoint(self.race)]
             self.versions += self.orders_of_race(self.latest)
             return
-        keeps_mtime = change.kind in (Kind.ATTRIBUTES, Kind.XATTR) and change.mtime_ns is None
+        keeps_mtime = change.kind in (Kind.ATTRIBUTES, Kind.XATTR) and not change.sets_mtime
         result.modified_by = self.latest.modified_by if keeps_mtime else change
         result.changes = frozenset(self.changes)
+        change.empties = change.kind is Kind.DATA and not result.data and any(old.data for old in self.versions)
+        if change.kind is Kind.ATTRIBUTES:
+            self.versions += list(self.overtaken_by(result))
         self.versions.append(result)
+
+    def pending_overwrites(self) -> set[Change]:
+        return {change for change in self.unpublished() if change.empties}
+
+    def overtaken_by(self, result: Version) -> Iterator[Version]:
+        """Yields old contents with the attributes of `result`, which are visible sooner than an overwrite."""
+        attributes = [change for change in self.changes if change.kind is Kind.ATTRIBUTES]
+        for old in self.versions:
+            if not old.changes >= self.pending_overwrites() and old.changes >= self.published:
+                times = [change for change in attributes if change not in old.changes and change.sets_mtime]
+                yield dataclasses.replace(old, mode=result.mode, owner=result.owner, ctime_ns=None,
+                                          changes=old.changes | set(attributes), optional_bits=READ_BITS,
+                                          modified_by=times[-1] if times else old.modified_by)
+
+    def on_revocation(self) -> None:
+        """The last change is published, with the earlier writes of its mount unless they are an overwrite."""
+        self.revoked.add(self.changes[-1])
+        if not self.pending_overwrites() and not self.is_dirty_in_mapping():
+            self.on_sync(self.changes[-1].mount)
 
     def orders_of_race(self, base: Version) -> Iterator[Version]:
         """"Concurrent appends lose no data." The last version yielded has them all."""
@@ -144,8 +182,8 @@ class History:
             self.published |= own[-1].follows | {own[-1]}
 
     def may_have_lost_old_data(self, mount: str) -> bool:
-        """The old data of a large file "stays readable through open descriptors for 5 s"."""
-        replaced = [change.began_ns for change in self.changes
+        """Old data "stays readable through open descriptors for 5 s" if a mount replaces it. A command frees it at exit."""
+        replaced = [0 if change.by_command else change.began_ns for change in self.changes
                     if change not in self.required[mount] and change.kind in (Kind.DATA, Kind.MAPPED)]
         replaced += [self.removed_ns] if self.removed_ns else []
         return (any(time.time_ns() - began_ns > OLD_DATA_NS for began_ns in replaced)

@@ -14,7 +14,7 @@ import calls
 import observations
 from calls import Descriptor
 from cluster import Cluster, RequestError
-from oracle import SERVER, Change, History, Kind, Version
+from oracle import READ_BITS, SERVER, Change, History, Kind, Version
 from steps import MAX_FILE_SIZE, Step
 
 OPEN_FLAGS = {"r": os.O_RDONLY, "rw": os.O_RDWR, "append": os.O_APPEND, "direct": os.O_DIRECT, "trunc": os.O_TRUNC,
@@ -114,6 +114,7 @@ class Sequence:
     def record(self, file: File, mount: str, kind: Kind, step: Step) -> None:
         """Makes the state of the local file a version. Its extended attribute is kept here, as tmpfs may have none."""
         change = Change(mount, kind, step.handle, self.began_ns, step.payload() if kind is Kind.APPEND else b"",
+                        by_command=step.way == "put", sets_mtime=step.way == "utimes",
                         mtime_ns=step.value if step.way == "utimes" else None)
         with open(file.model, "rb") as model:
             status, data = os.fstat(model.fileno()), model.read()
@@ -136,6 +137,11 @@ class Sequence:
         matches = self.check(file, mount, functools.partial(observations.compare_stat, got, file.history))
         observations.note_times(got, file.history, matches)
         file.history.on_size_shown(mount)
+
+    def check_xattr(self, file: File, mount: str, got: bytes) -> None:
+        differences = [observations.compare_xattr(got, version) for version in file.history.permitted_xattrs(mount)]
+        if all(differences):
+            raise Mismatch(differences[-1])
 
     def decide_race(self, file: File) -> None:
         """Once racing appends are published, gives the local file the order that the cluster has chosen."""
@@ -264,7 +270,7 @@ class Sequence:
             file.history.on_size_shown(mount)
         elif step.way == "xattr":
             require(not file.history.removed_ns)
-            self.check(file, mount, functools.partial(observations.compare_xattr, calls.read_xattr(fd)))
+            self.check_xattr(file, mount, calls.read_xattr(fd))
         else:
             whence = os.SEEK_DATA if step.way == "seek_data" else os.SEEK_HOLE
             offsets = calls.seek_extents(fd, whence)
@@ -277,7 +283,7 @@ class Sequence:
         if step.way == "stat":
             self.check_stat(file, step.mount, os.stat(path))
         elif step.way == "xattr":
-            self.check(file, step.mount, functools.partial(observations.compare_xattr, calls.read_xattr(path)))
+            self.check_xattr(file, step.mount, calls.read_xattr(path))
         else:
             with os.scandir(self.path(step.mount)) as entries:
                 listing = {entry.name: entry.stat() if entry.name == step.name else None for entry in entries}
@@ -305,8 +311,8 @@ class Sequence:
             calls.set_attribute(file.model, step.way, step.value)
         calls.set_attribute(target, step.way, step.value)
         self.record(file, mount, SET_KINDS[step.way], step)
-        if removes_permissions(old, history.latest) and history.published and not history.is_dirty_in_mapping():
-            history.on_sync(mount)
+        if removes_permissions(old, history.latest) and history.published:
+            history.on_revocation()
 
     def step_replace(self, step: Step) -> None:
         require(step.length and not (step.name in self.files and self.files[step.name].history.unpublished()))
@@ -348,7 +354,11 @@ class Sequence:
         is_closed_empty = not history.latest.data and last.handle and not history.handles[last.mount]
         require(last.mount != step.mount and (last.kind is Kind.ATTRIBUTES or is_closed_empty))
 
+        overtakes = not is_closed_empty and history.pending_overwrites()
+
         def attributes(status: os.stat_result) -> tuple[int, ...]:
+            if overtakes:
+                return status.st_mode | READ_BITS, status.st_uid
             return status.st_mode, status.st_uid, status.st_size, status.st_mtime_ns, status.st_ctime_ns
 
         wanted, got = attributes(os.stat(self.path(last.mount, step.name))), None
@@ -360,7 +370,8 @@ class Sequence:
             with contextlib.suppress(FileNotFoundError):
                 with calls.closing(os.open(self.path(step.mount, step.name), os.O_RDONLY)) as fd:
                     got = attributes(os.fstat(fd))
-        history.on_sync(last.mount)
+        if not overtakes:
+            history.on_sync(last.mount)
         history.on_open(step.mount)
 
     def step_snapshot(self, step: Step) -> None:
