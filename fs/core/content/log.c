@@ -101,6 +101,21 @@ bool changes_only_empty(const struct changes *changes)
     return true;
 }
 
+bool changes_only_append(const struct changes *changes, size_t count, uint64_t size)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct change *change = &changes->items[i];
+        if (change->type == CHANGE_APPEND)
+            size += change->size;
+        else if (change->type == CHANGE_WRITE && change->offset >= size)
+            size = change->offset + change->size;
+        else if (change->type != CHANGE_SET && change->type != CHANGE_XATTR &&
+                 change->type != CHANGE_GROW)
+            return false;
+    }
+    return true;
+}
+
 bool change_is_of_attributes(const struct change *change)
 {
     return change->type == CHANGE_SET ||

@@ -77,6 +77,9 @@ void changes_restamp(struct changes *changes, size_t count, int64_t now_ns);
 
 /* Returns true if the changes do nothing but truncate the file to 0 bytes and clear set-id bits. */
 bool changes_only_empty(const struct changes *changes);
+/* Returns true if the first `count` changes only append to a file of `size` bytes, or change its
+ * attributes. */
+bool changes_only_append(const struct changes *changes, size_t count, uint64_t size);
 
 /* Returns true for a change of mode, owner, access ACL or times. */
 bool change_is_of_attributes(const struct change *change);

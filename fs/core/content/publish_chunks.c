@@ -155,9 +155,11 @@ void publish_compact(struct publication *publication)
         .writes = content->frozen};
     publication->compacted = false;
     publication->transfer_ns = fs_clock_ns(publication->fs);
+    /* An open file on another mount follows an append only if the old chunks stay. */
+    bool appends = had_bytes > 0 && changes_only_append(&content->log, content->frozen,
+                                                        content->base.image.attributes.size);
     /* While the entry is pending, the garbage of an earlier put may already be on its way out. */
-    if (content->base.name_pending || publication->replaced_ns != 0 ||
-        publication->scope == PUBLISH_ATTRIBUTES ||
+    if (content->base.name_pending || publication->replaced_ns != 0 || appends ||
         !compaction_run(&publication->compaction, publication->fs, &input, compact_on_done,
                         publication))
         publish_next(publication, PUBLISH_GARBAGE);
