@@ -10,6 +10,7 @@ fs_names = [
   'core/content/pack.c',
   'core/content/publish.c',
   'core/content/publish_anew.c',
+  'core/content/publish_appends.c',
   'core/content/publish_chunks.c',
   'core/content/publish_firm.c',
   'core/content/publish_name.c',

@@ -620,7 +620,7 @@ static void the_reduced_mode_needs_no_cached_record(void **state)
     assert_int_equal(ended(), 0);
     assert_int_equal(cached_mode(b, node), 0640);
     pass_ms(1000);
-    assert_int_equal(cached_mode(a, lookup(a, "f")), 0660);
+    assert_int_equal(cached_mode(a, lookup(a, "f")), 0640);
 }
 
 /* Checks that a mode whose group bits are the mask of `shared_acl` comes with that ACL. */

@@ -340,4 +340,9 @@ void content_report_loss(struct content *content, int error);
  * still use that version's data. */
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
 
+/* ---- content/publish_appends.c ---- */
+/* Publishes the appends that a read up to `end` may return. Calls `done` with 0, possibly before
+ * returning, and within a second whatever the outcome. */
+void content_publish_appends(struct content *content, uint64_t end, waitq_fn *done, void *arg);
+
 #endif

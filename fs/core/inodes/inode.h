@@ -53,6 +53,7 @@ struct kernel_copy {
     uint64_t access;      /* a hash of its mode, owner and group; 0: unknown */
     uint64_t acl;         /* a hash of the access ACL that it last asked for; 0: none */
     uint64_t notified_ns; /* when the last notification ended */
+    uint64_t appended;    /* the number of the content's last append that went through its pages */
     bool is_emptying;     /* the first open discards the pages, and may not have done so yet */
     struct kernel_refresh *refresh; /* in progress; NULL: none */
 };
@@ -293,8 +294,10 @@ void inode_note_resized(struct inode *inode, uint64_t size);
 void inode_note_extended(struct inode *inode, uint64_t end);
 /* Records the access ACL, possibly empty, that the kernel gets for its permission checks. */
 void inode_note_acl(struct inode *inode, struct slice acl);
-/* Returns true if the kernel has another mode, owner or ACL than the loaded file has, or, with
+/* Returns true if the kernel has another mode or owner than the loaded file shows, or, with
  * `needs_size`, takes the file for longer. Only a reply corrects that. */
+bool inode_needs_reply(const struct inode *inode, bool needs_size);
+/* Returns true in those cases, or if the kernel has another ACL. */
 bool inode_is_misjudged(const struct inode *inode, bool needs_size);
 
 /* Invalidates the kernel's cached attributes. */
@@ -502,6 +505,7 @@ struct handle {
     uint64_t failures_told; /* how many of the content's failures were reported to it */
     int owed;           /* a write reported this earlier failure; fsync and close report it too */
     uint64_t read_next; /* offset of the next sequential read */
+    struct writing *last_append; /* that has no reply yet (requests/write.c) */
     struct window read_window;
     char *text; /* the text of a control file */
     struct dir *dir;

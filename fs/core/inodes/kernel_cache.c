@@ -142,16 +142,22 @@ void inode_note_acl(struct inode *inode, struct slice acl)
     inode->kernel.acl = acl_hash(acl);
 }
 
-bool inode_is_misjudged(const struct inode *inode, bool needs_size)
+bool inode_needs_reply(const struct inode *inode, bool needs_size)
 {
     struct stat attr;
     if (inode->fs->config.store_byte == NULL)
         return false;
     inode_stat(inode, &attr);
-    struct slice acl = acl_access_in(blob_slice(inode->content->view.xattrs));
     return inode->kernel.access != access_of(&attr) ||
-           (inode->kernel.acl != 0 && inode->kernel.acl != acl_hash(acl)) ||
            (needs_size && inode->kernel.size > (uint64_t)attr.st_size);
+}
+
+bool inode_is_misjudged(const struct inode *inode, bool needs_size)
+{
+    struct slice acl = acl_access_in(blob_slice(inode->content->view.xattrs));
+    return inode_needs_reply(inode, needs_size) ||
+           (inode->fs->config.store_byte != NULL && inode->kernel.acl != 0 &&
+            inode->kernel.acl != acl_hash(acl));
 }
 
 void inode_invalidate_attr(struct inode *inode)

@@ -7,8 +7,9 @@
  * byte in the page cache, which raises the kernel's size unconditionally. In this order, a dirty
  * page is written back only up to the old size.
  *
- * Only a reply can lower that size or change the permissions, and the kernel then drops the pages
- * itself. The round is therefore deferred until such a reply has had time to arrive. */
+ * Only a reply can lower that size or change the permissions. The round is therefore deferred until
+ * such a reply has had time to arrive. The kernel drops the pages itself if the reply changes the
+ * size; for the other case, see inode_switch_version(). */
 #include "fs/core/inodes/inode.h"
 
 #include <stdlib.h>
@@ -73,12 +74,20 @@ static bool may_be_cut_short(const struct inode *inode, uint64_t size)
     return inode->fs->config.store_byte != NULL && inode->kernel.size_min < size;
 }
 
+static void round_on_appends_published(void *arg, int error)
+{
+    struct kernel_refresh *refresh = arg;
+    struct content *content = refresh->content;
+    (void)error;
+    content->fs->read(content, refresh->stored_size - 1, 1, round_on_read, refresh);
+}
+
 static void round_on_dropped(void *arg)
 {
     struct kernel_refresh *refresh = arg;
     struct content *content = refresh->content;
     if (may_be_cut_short(content->inode, refresh->stored_size))
-        content->fs->read(content, refresh->stored_size - 1, 1, round_on_read, refresh);
+        content_publish_appends(content, refresh->stored_size, round_on_appends_published, refresh);
     else
         round_end(refresh);
 }
@@ -120,7 +129,7 @@ void inode_refresh_kernel(struct inode *inode, enum refresh_cause cause)
     if (inode->fs->config.drop_pages == NULL || inode->paged_opens == 0)
         return;
     want_round(inode);
-    if (cause == REFRESH_BEFORE_REPLY && inode_is_misjudged(inode, true)) {
+    if (cause == REFRESH_BEFORE_REPLY && inode_needs_reply(inode, true)) {
         inode_hold(inode);
         fs_pause(inode->fs, DEFERRAL_MS, deferral_on_timer, inode);
     } else {

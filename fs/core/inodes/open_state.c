@@ -69,6 +69,16 @@ static bool is_being_read(const struct inode *inode, enum version_asker asker)
     return !opens && (content->readers > 0 || idle_ns < FOLLOW_DELAY_MS * 1000000ull);
 }
 
+/* Returns true if one reply cannot give the kernel both the permissions and the contents of the
+ * cached version. It keeps its pages if the size stays, and discards the reply if they are dropped.
+ * The permissions then go first, and the next request switches the contents. */
+static bool has_permissions_pending(const struct inode *inode)
+{
+    uint64_t size = inode->seen.attributes.size;
+    return inode->paged_opens > 0 && inode->kernel.size_min <= size && size <= inode->kernel.size &&
+           inode_holds_old_version(inode) && inode_needs_reply(inode, false);
+}
+
 void inode_switch_version(struct inode *inode, const struct seen *seen, enum version_asker asker,
                           void (*done)(void *arg, int error), void *arg)
 {
@@ -83,8 +93,8 @@ void inode_switch_version(struct inode *inode, const struct seen *seen, enum ver
         follow_read_value(inode, asker, done, arg);
         return;
     }
-    content_revalidate(content, seen, !content->replacing && is_being_read(inode, asker), done,
-                       arg);
+    bool stays = is_being_read(inode, asker) || has_permissions_pending(inode);
+    content_revalidate(content, seen, !content->replacing && stays, done, arg);
 }
 
 /* Caches the published version in the inode, so that the next lookup of an inline file need not

@@ -33,6 +33,7 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     case CONTENT_MADE:
         inode->named_ns = fs_now_ns(fs); /* earlier reads may have missed the name */
         parent_changed(fs, content->key, content->made_ns);
+        inode_invalidate_attr(inode); /* they were cached without a lease (inodes/attr_lease.c) */
         inode_published(inode);
         break;
     case CONTENT_PUBLISHED:
@@ -62,6 +63,7 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
             reclaim_file(fs, &content->file); /* its own puts may have kept the record */
         page_diff_end(inode);
         inode->content = NULL;
+        inode->kernel.appended = 0;
         inode_release(inode);
         break;
     }

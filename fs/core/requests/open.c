@@ -80,7 +80,9 @@ static unsigned how_to_read(struct handle *handle)
         !handle_writable(handle) && !handle_close_publishes(handle) && !inode->fs->config.locks;
     unsigned open = silent ? FS_OPEN_NO_FLUSH : 0; /* a close releases locks */
     uint64_t version = content_version(handle->content);
-    handle->direct = (handle->flags & O_ACCMODE) == O_WRONLY && inode->paged_opens == 0;
+    /* An append stays out of the pages, because it may still move (content/publish_appends.c). */
+    handle->direct = (handle->flags & O_ACCMODE) == O_WRONLY &&
+                     (inode->paged_opens == 0 || (handle->flags & O_APPEND));
     if (handle->direct)
         return open | FS_OPEN_DIRECT;
     handle_count_paged(handle, 1);
@@ -501,13 +503,13 @@ void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
         answer_ok(done, arg);
         return;
     }
-    bool closes = handle_close_publishes(handle);
+    bool closes = handle_close_publishes(handle), was_writer = handle_writable(handle);
     struct releasing *releasing = base_alloc(sizeof *releasing);
     *releasing = (struct releasing){fs, content_ref(content), done, arg};
     handle_leave_changes(handle);
     handle_free(fs, handle);
     content_lose_failed(content);
-    if (closes)
+    if (closes || (was_writer && content->writers == 0)) /* the log must not end with the content */
         content_publish(content, released, releasing);
     else
         released(releasing, 0);

@@ -285,5 +285,9 @@ void fs_read(struct fs *fs, uint64_t id, uint64_t offset, size_t size, fs_done_f
     handle->inode->kernel.is_emptying = false; /* an open has returned */
     note_reader(handle, offset + size);
     reading->is_sequential = read_ahead(fs, handle, offset, offset + size);
-    read_pieces(reading);
+    /* If the kernel has an unpublished append in its pages, it must not move during a read. */
+    if (handle->inode->kernel.appended > handle->content->published)
+        read_pieces(reading);
+    else
+        content_publish_appends(handle->content, offset + size, read_on_renewed, reading);
 }

@@ -36,6 +36,7 @@ struct writing {
     uint64_t kernel_offset; /* differs from `offset` if an append misses the end of the file */
     unsigned waited;        /* for quotas: first for their list, then for their usage */
     struct content_access access;
+    struct waitq next_append; /* waits for this one's result */
     fs_done_fn *done;
     void *arg;
 };
@@ -43,8 +44,12 @@ struct writing {
 static void write_reply(void *arg)
 {
     struct writing *writing = arg;
+    struct handle *handle = handle_get(writing->fs, writing->handle);
     struct fs_answer answer = {.error = writing->error, .size = writing->size};
+    if (handle != NULL && handle->last_append == writing)
+        handle->last_append = NULL;
     writing->done(writing->arg, &answer);
+    waitq_wake(&writing->next_append, writing->error);
     blob_unref(&writing->data);
     page_hold_free(&writing->access.pages);
     if (writing->piece.segment)
@@ -243,6 +248,8 @@ static void write_now(struct writing *writing, struct slice data)
     unsigned how = (awaited ? WRITE_AWAITED : 0u) | (append ? WRITE_APPEND : 0u);
     log_write(writing, handle, data, how);
     quotas_count_resize(content, before);
+    if (append && !handle->direct && !(writing->flags & O_DIRECT))
+        handle->inode->kernel.appended = content->logged;
     if (!writing->writes_back)
         inode_note_extended(handle->inode, writing->kernel_offset + writing->size);
     content_lose_privileges(content, writing->set_id_to_clear);
@@ -345,6 +352,27 @@ static void write_on_written_back(void *arg)
     write_on_settings_read(arg, 0);
 }
 
+static void append_on_turn(void *arg, int error)
+{
+    if (error < 0)
+        write_end(arg, error);
+    else
+        write_on_settings_read(arg, 0);
+}
+
+/* The kernel sends all pieces of a large O_DIRECT write at once. Those of an append have no offset,
+ * so none may overtake one that waits, or follow one that has failed. */
+static bool waits_for_append(struct writing *writing, struct handle *handle)
+{
+    struct writing *previous = handle->last_append;
+    if ((writing->flags & (O_APPEND | O_DIRECT)) != (O_APPEND | O_DIRECT))
+        return false;
+    handle->last_append = writing;
+    if (previous != NULL)
+        waitq_add(&previous->next_append, append_on_turn, writing);
+    return previous != NULL;
+}
+
 static void write_begin(struct writing wanted, struct slice data, struct fs_caller caller)
 {
     struct fs *fs = wanted.fs;
@@ -369,6 +397,10 @@ static void write_begin(struct writing wanted, struct slice data, struct fs_call
     writing->writes_back = caller.writes_back;
     if (writing->piece.segment)
         segment_ref(writing->piece.segment);
+    if (waits_for_append(writing, handle)) {
+        writing->data = bulk_share(data);
+        return;
+    }
     /* Linux 6.1 keeps dirty pages during a direct write, and would later write them over it. */
     if (handle->direct && handle->inode->mappers > 0 && writing->source == SOURCE_BYTES) {
         writing->data = bulk_share(data);

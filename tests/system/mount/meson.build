@@ -14,6 +14,7 @@ mount_tests = [
   'failed_calls',
   'failed_changes',
   'finds',
+  'follow_appends',
   'full_disk',
   'full_disk_delete',
   'handles',
