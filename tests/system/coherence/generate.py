@@ -39,6 +39,7 @@ class Generator:
         self.mounts = MOUNTS[:rng.choice((2, 2, 2, 3))]
         self.mount = MOUNTS[0]  # it has made the directory, and may hold its delegation
         self.mobility = rng.choice((0.05, 0.3, 0.6, 0.6))
+        self.write_only = rng.choice((0, 0.3, 0.7))  # such descriptors bypass the page cache
         self.limits = rng.choice(LIMITS)
         self.writes = self.some([*calls.WRITES, "append", "append", "mapping", "truncate", "truncate"])
         self.reads = self.some([*calls.READS, *INSPECTIONS, "read", "fstat"])
@@ -84,10 +85,12 @@ class Generator:
                 if handle.mount == self.mount and handle.file.name == name]
 
     def open(self, name: str, way: str) -> Step:
+        if way.startswith("rw") and self.chance(self.write_only):
+            way = way[1:]
         way += ",direct" * self.chance(0.1)
         if self.kept(name) and self.chance(0.15):
             return Step("reopen", next(self.numbers), source=self.rng.choice(self.kept(name)), way=way)
-        way += ",create" * (name not in self.sequence.files or (way.startswith("rw") and self.chance(0.2)))
+        way += ",create" * (name not in self.sequence.files or ("w" in way and self.chance(0.2)))
         return Step("open", next(self.numbers), mount=self.mount, name=name, way=way)
 
     def write(self, number: int, name: str, way: str) -> Iterator[Step]:

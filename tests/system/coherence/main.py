@@ -3,7 +3,7 @@
 
     main.py --programs DIR 1 2 3 4          runs these seeds
     main.py --programs DIR --minutes 10     runs new seeds
-    main.py --programs DIR --replay FILE    repeats a sequence that a failure has printed
+    main.py --programs DIR --replay FILE    repeats a sequence that a failure has printed; see sequences/
 
 It starts its own nodes and mounts on 127.0.0.2 to 127.0.0.13; run.sh gives it a network namespace for that. It needs
 root, /dev/fuse, /proc, the loopback interface, umount, this folder and ../s3/s3client.py. On an emulated machine, raise
@@ -40,7 +40,8 @@ def parse_arguments() -> argparse.Namespace:
     add("--minutes", metavar="M", type=float, help="run new seeds for this time")
     add("--sequences", metavar="N", type=int, default=40, help="run N sequences for each seed (default: 40)")
     add("--keep-going", action="store_true", help="continue after a failure, and print one sequence for each symptom")
-    add("--replay", metavar="FILE", type=Path, help="run this sequence as often as --sequences says")
+    add("--replay", metavar="FILE", type=Path,
+        help="run this sequence, or those in this directory, as often as --sequences says")
     add("--shrink", metavar="SECONDS", type=float, help="shorten a failure for this time (default: 20; 0 for --replay)")
     add("--patience", metavar="SECONDS", type=float, default=2,
         help="wait this long for what the manual promises within 0.5 s or less, and 50 times as long for a whole "
@@ -108,13 +109,14 @@ class Run:
 
     def replay(self, path: Path) -> None:
         setup, steps = parse_sequence(path.read_text(encoding="utf-8"))
+        earlier = self.symptoms.total()
         with self.cluster(setup) as cluster:
             for index in range(self.options.sequences):
                 if failure := run_steps(Sequence(cluster, self.options.patience), steps):
                     self.report(f"run {index + 1}", cluster, failure)
                 if not cluster.is_running():
                     break
-        print(f"{self.symptoms.total()} of {self.options.sequences} runs failed")
+        print(f"{path.name}: {self.symptoms.total() - earlier} of {self.options.sequences} runs failed")
 
 
 def main() -> int:
@@ -124,7 +126,8 @@ def main() -> int:
     with multiprocessing.Pool(1) as launcher, tempfile.TemporaryDirectory(dir=options.work) as work:
         run = Run(options, Path(work), launcher)
         if options.replay:
-            run.replay(options.replay)
+            for path in sorted(options.replay.iterdir()) if options.replay.is_dir() else [options.replay]:
+                run.replay(path)
         else:
             run.run_seeds()
     for symptom, count in run.symptoms.most_common():

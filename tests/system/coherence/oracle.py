@@ -216,5 +216,4 @@ class History:
         """Page faults, sendfile, splice and copy_file_range use the kernel's size, and send no request beyond it.
 
         They show a remote append only after an open, a read or a stat has fetched the new size."""
-        missed = self.missed(mount)
-        return not missed or missed[-1].kind is not Kind.APPEND
+        return not self.race and all(change.kind is not Kind.APPEND for change in self.missed(mount))

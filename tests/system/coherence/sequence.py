@@ -17,8 +17,9 @@ from cluster import Cluster, RequestError
 from oracle import READ_BITS, SERVER, Change, History, Kind, Version
 from steps import MAX_FILE_SIZE, Step
 
-OPEN_FLAGS = {"r": os.O_RDONLY, "rw": os.O_RDWR, "append": os.O_APPEND, "direct": os.O_DIRECT, "trunc": os.O_TRUNC,
-              "create": os.O_CREAT}
+OPEN_FLAGS = {"r": os.O_RDONLY, "w": os.O_WRONLY, "rw": os.O_RDWR, "append": os.O_APPEND, "direct": os.O_DIRECT,
+              "trunc": os.O_TRUNC, "create": os.O_CREAT}
+WRITABLE = os.O_WRONLY | os.O_RDWR
 SET_KINDS = {"truncate": Kind.DATA, "chmod": Kind.ATTRIBUTES, "chown": Kind.ATTRIBUTES, "utimes": Kind.ATTRIBUTES,
              "xattr": Kind.XATTR}
 LISTING_ANOMALY_S = 0.003  # after a listing, its attributes may be used "for at most 2 ms"
@@ -208,7 +209,7 @@ class Sequence:
 
     def step_map(self, step: Step) -> None:
         handle = self.handle_of(step.handle)
-        require(not handle.real.mapping)
+        require(not handle.real.mapping and not handle.flags & os.O_WRONLY)
         for descriptor in handle.real, handle.model:
             descriptor.mapping = calls.Mapping(descriptor.fd, mmap.MAP_SHARED, bool(handle.flags & os.O_RDWR))
 
@@ -218,7 +219,7 @@ class Sequence:
         kind = Kind.APPEND if way == "append" else Kind.MAPPED if way in calls.MAPPED_WAYS else Kind.DATA
         size = len(history.latest.data)
         start = size if way in ("append", "seek_end") else step.offset
-        require(handle.flags & os.O_RDWR and history.can_change(handle.mount, kind))
+        require(handle.flags & (os.O_RDWR if kind is Kind.MAPPED else WRITABLE) and history.can_change(handle.mount, kind))
         require(kind is Kind.MAPPED or bool(handle.flags & os.O_APPEND) == (kind is Kind.APPEND))
         require(step.length and start + step.length <= (size if kind is Kind.MAPPED else MAX_FILE_SIZE))
         # File systems differ on whether a call without an effect sets the times.
@@ -235,6 +236,7 @@ class Sequence:
 
     def step_read(self, step: Step) -> None:
         handle = self.handle_of(step.handle, only_mapping=step.way == "mapping")
+        require(not handle.flags & os.O_WRONLY)
         require(step.way in ("read", "pread") or handle.file.history.can_use_cached_size(handle.mount))
         length = min(step.length or calls.MAPPING_SIZE, calls.MAPPING_SIZE - step.offset)
         compare = observations.compare_pages if step.way in calls.MAPPED_WAYS else observations.compare_read
@@ -251,7 +253,7 @@ class Sequence:
         target, source = self.handle_of(step.handle), self.handle_of(step.source)
         length = min(step.length, len(source.file.history.latest.data) - step.offset, MAX_FILE_SIZE - step.value)
         require(length > 0 and target.mount == source.mount and source.file.history.is_certain(source.mount))
-        require(target.flags & (os.O_RDWR | os.O_APPEND) == os.O_RDWR)
+        require(target.flags & WRITABLE and not target.flags & os.O_APPEND and not source.flags & os.O_WRONLY)
         require(target.file.history.can_change(target.mount, Kind.DATA))
         require(target.file is not source.file or abs(step.offset - step.value) >= length)
         os.pwrite(target.model.fd, os.pread(source.model.fd, length, step.offset), step.value)
@@ -297,7 +299,7 @@ class Sequence:
         target: int | str
         if step.handle:
             handle = self.handle_of(step.handle)
-            require(step.way != "truncate" or handle.flags & os.O_RDWR)
+            require(step.way != "truncate" or handle.flags & WRITABLE)
             file, mount, target = handle.file, handle.mount, handle.real.fd
         else:
             file, mount, target = self.file_of(step.name, step.mount), step.mount, self.path(step.mount, step.name)

@@ -1,7 +1,7 @@
 """The steps of a sequence, and their text form: one step per line, as a kind and then NAME=VALUE words.
 
     cluster nodes=3 options=export snapshots=0    the first line of a file; mounts a and b get the options, c gets none
-    open handle mount name way                    way: r or rw, and any of ,append ,direct ,trunc ,create
+    open handle mount name way                    way: r, w or rw, and any of ,append ,direct ,trunc ,create
     reopen handle source way                      opens /proc/self/fd/N of the handle `source`
     close handle, fsync handle, msync handle      close also removes the handle's mapping
     map handle                                    keeps a shared mapping, for the way `mapping`
