@@ -12,11 +12,11 @@
 #include "io/store/store_rocksdb.h"
 
 /* Returns a counter of /proc/self/io, such as "rchar", for all threads. */
-static inline uint64_t io_counter(const char *name)
+static inline uint64_t io_counter_in(const char *path, const char *name)
 {
     char line[100];
     uint64_t value = UINT64_MAX;
-    FILE *file = fopen("/proc/self/io", "re");
+    FILE *file = fopen(path, "re");
     if (file == NULL)
         skip(); /* the kernel has no I/O accounting */
     while (fgets(line, sizeof line, file) != NULL)
@@ -25,6 +25,11 @@ static inline uint64_t io_counter(const char *name)
     fclose(file);
     assert_int_not_equal(value, UINT64_MAX);
     return value;
+}
+
+static inline uint64_t io_counter(const char *name)
+{
+    return io_counter_in("/proc/self/io", name);
 }
 
 /* Moves all of a family below level 0, into tables of about `table_bytes`. */

@@ -40,11 +40,11 @@ static size_t count_files(const char *pattern)
     return count;
 }
 
-static uint64_t cost_of_opening(const char *counter)
+static uint64_t cost_of_opening(const char *path, const char *counter)
 {
-    uint64_t before = io_counter(counter);
+    uint64_t before = io_counter_in(path, counter);
     struct toystore_store *store = open_store();
-    uint64_t cost = io_counter(counter) - before;
+    uint64_t cost = io_counter_in(path, counter) - before;
     store_rocksdb.close(store);
     return cost;
 }
@@ -62,9 +62,10 @@ static void more_tables_take_no_more_reads(void **state)
 {
     (void)state;
     grow_to_tables(150);
-    uint64_t small = cost_of_opening("syscr");
+    uint64_t small = cost_of_opening("/proc/self/io", "syscr");
     grow_to_tables(750);
-    assert_in_range(cost_of_opening("syscr"), 1, small + 50); /* the MANIFEST is longer */
+    /* The MANIFEST is longer. */
+    assert_in_range(cost_of_opening("/proc/self/io", "syscr"), 1, small + 50);
 }
 
 static void a_long_log_is_not_replayed(void **state)
@@ -75,7 +76,8 @@ static void a_long_log_is_not_replayed(void **state)
     assert_int_equal(store_rocksdb.write(store, &seldom, 1), 0); /* keeps all logs */
     put_keys(store, 0, 400, 30000);
     store_rocksdb.close(store);
-    assert_in_range(cost_of_opening("rchar"), 1, 2 << 20); /* the log has 12 MB */
+    /* This thread would replay the log's 12 MB. Others may begin a compaction meanwhile. */
+    assert_in_range(cost_of_opening("/proc/thread-self/io", "rchar"), 1, 2 << 20);
 }
 
 /* An unreferenced file, in a folder that looks unchanged. */
