@@ -351,6 +351,9 @@ static void lose_privileges(struct content *content, unsigned set_id, bool await
 
 void content_lose_privileges(struct content *content, unsigned set_id)
 {
+    struct changes *log = &content->log;
+    if (log->count > content->frozen) /* it may be replayed on a version that has the bits */
+        log->items[log->count - 1].set |= set_id;
     lose_privileges(content, set_id, false);
 }
 

@@ -123,9 +123,23 @@ bool change_is_of_attributes(const struct change *change)
             slice_equal(blob_slice(change->name), slice_str(ACL_ACCESS)));
 }
 
+/* A write must not clear the set-id bits of a later chmod that overtakes it. */
+static void forget_overridden_clears(struct changes *changes)
+{
+    bool is_overridden = false;
+    for (size_t i = changes->count; i-- > 0;) {
+        struct change *change = &changes->items[i];
+        if (change->type == CHANGE_SET)
+            is_overridden = is_overridden || (change->set & SET_MODE);
+        else if (is_overridden)
+            change->set &= ~(unsigned)(CLEAR_SET_ID | CLEAR_SET_GID);
+    }
+}
+
 size_t changes_hoist_attributes(struct changes *changes)
 {
     struct changes hoisted = {0};
+    forget_overridden_clears(changes);
     for (size_t i = 0; i < changes->count; i++) {
         struct change *change = &changes->items[i];
         if (!change_is_of_attributes(change))
@@ -161,6 +175,14 @@ static bool remove_xattr(struct image *image, struct slice name)
     return true;
 }
 
+static void clear_set_id(uint32_t *mode, unsigned set)
+{
+    if (set & CLEAR_SET_ID)
+        *mode &= ~(uint32_t)S_ISUID;
+    if ((set & CLEAR_SET_GID) || ((set & CLEAR_SET_ID) && (*mode & S_IXGRP)))
+        *mode &= ~(uint32_t)S_ISGID;
+}
+
 /* Sets mtime, ctime and the content version after a change of the contents, and removes the
  * extended attributes that describe the old contents: the ETag and checksums, and those that
  * rclone and s3cmd store and later trust. */
@@ -175,6 +197,7 @@ static void modified(struct image *image, const struct change *change)
                                            "user.s3.meta.s3cmd-attrs"};
     image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
     content_version_advance(&image->attributes);
+    clear_set_id(&image->attributes.mode, change->set);
     image->attributes.flags &= ~FLAG_VERSIONED;
     if (xattr_has(blob_slice(image->xattrs), XATTR_UPLOAD_KEY))
         return; /* an upload's metadata describes the finished object */
@@ -184,14 +207,6 @@ static void modified(struct image *image, const struct change *change)
     struct slice name, value, rest = blob_slice(image->xattrs);
     while (xattr_next(&rest, XATTR_VERSION, &name, &value) && remove_xattr(image, name))
         rest = blob_slice(image->xattrs);
-}
-
-static uint32_t without_set_id(uint32_t mode)
-{
-    mode &= ~(uint32_t)S_ISUID;
-    if (mode & S_IXGRP)
-        mode &= ~(uint32_t)S_ISGID;
-    return mode;
 }
 
 /* Sets the file's mode, and updates its access ACL, if it has one, to match. */
@@ -234,10 +249,7 @@ static void set_attributes(struct image *image, const struct change *change)
         to->atime_ns = from->atime_ns;
     if (change->set & SET_MTIME)
         to->mtime_ns = from->mtime_ns;
-    if (change->set & CLEAR_SET_ID)
-        to->mode = without_set_id(to->mode);
-    if (change->set & CLEAR_SET_GID)
-        to->mode &= ~(uint32_t)S_ISGID;
+    clear_set_id(&to->mode, change->set);
     to->ctime_ns = change->time_ns;
 }
 

@@ -25,7 +25,7 @@ enum change_type {
     CHANGE_SWAP /* in `length` bytes at `offset`, `segment` replaces the equal chunk `swapped` */
 };
 
-/* Which attributes a CHANGE_SET sets. */
+/* Which attributes a CHANGE_SET sets. A change of the contents may have the CLEAR_ bits too. */
 enum {
     SET_MODE = 1, /* permission bits */
     SET_UID = 2,

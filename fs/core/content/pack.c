@@ -71,6 +71,9 @@ static void pack_log(struct content *content)
     struct pack pack = {.content = content, .bytes = content->packed_bytes};
     int64_t time_ns = log->items[log->count - 1].time_ns;
     size_t kept = content->frozen;
+    unsigned set_id = 0;
+    for (size_t i = content->frozen; i < log->count; i++)
+        set_id |= log->items[i].set;
     for (size_t i = 0; i < top->count; i++) {
         struct extent *extent = &top->items[i];
         if (!extent->segment->packed)
@@ -82,6 +85,7 @@ static void pack_log(struct content *content)
                                     .size = extent->size,
                                     .start = extent->start,
                                     .segment = segment_ref(extent->segment),
+                                    .set = set_id,
                                     .time_ns = time_ns},
                     0);
     }

@@ -135,6 +135,25 @@ static void permissions_for_new_contents_do_not_expose_the_old(void **state)
     }
 }
 
+static void a_write_clears_a_set_id_bit_that_its_mount_has_not_seen(void **state)
+{
+    (void)state;
+    for (unsigned writes = 1; writes <= 5000; writes *= 5000) { /* many are packed */
+        write_large(reader, "f", large, LARGE);
+        uint64_t handle = open_file(reader, "f", O_RDWR);
+        assert_int_equal(set_mode(04755), 0);
+        for (unsigned i = 0; i < writes; i++) {
+            fs_write(reader, handle, (uint64_t)i * 7919 % 5000 * 8192, slice_of(large, 4096), 0,
+                     user, keep, NULL);
+            assert_int_equal(ended(), 0);
+        }
+        assert_int_equal(flush(reader, handle), 0);
+        release(reader, handle);
+        pass_ms(1000);
+        assert_int_equal(stat_in(writer).st_mode, S_IFREG | 0755);
+    }
+}
+
 static void an_mtime_keeps_its_place_among_the_writes(void **state)
 {
     (void)state;
@@ -180,12 +199,14 @@ static void an_overwrite_survives_a_chmod_with_an_unknown_outcome(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(a_removed_permission_is_published_before_the_reply),
-                                       TEST(other_changes_wait_briefly_for_a_close),
-                                       TEST(an_unfinished_overwrite_stays_private),
-                                       TEST(permissions_for_new_contents_do_not_expose_the_old),
-                                       TEST(an_mtime_keeps_its_place_among_the_writes),
-                                       TEST(a_failed_chmod_has_no_effect_and_keeps_the_writes),
-                                       TEST(an_overwrite_survives_a_chmod_with_an_unknown_outcome)};
+    const struct CMUnitTest tests[] = {
+        TEST(a_removed_permission_is_published_before_the_reply),
+        TEST(other_changes_wait_briefly_for_a_close),
+        TEST(an_unfinished_overwrite_stays_private),
+        TEST(permissions_for_new_contents_do_not_expose_the_old),
+        TEST(a_write_clears_a_set_id_bit_that_its_mount_has_not_seen),
+        TEST(an_mtime_keeps_its_place_among_the_writes),
+        TEST(a_failed_chmod_has_no_effect_and_keeps_the_writes),
+        TEST(an_overwrite_survives_a_chmod_with_an_unknown_outcome)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
