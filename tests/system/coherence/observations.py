@@ -53,8 +53,8 @@ def compare_extents(offsets: list[int], first_whence: int, version: Version) -> 
     size = len(version.data)
     if first_whence == os.SEEK_HOLE and size:
         offsets = offsets[1:] if offsets[:1] == [0] else [0, *offsets]
-    # A hole may be empty, because the next version with the same bytes may store its zeros as data.
-    is_ascending = offsets == sorted(offsets) and all(start < end for start, end in zip(offsets[::2], offsets[1::2]))
+    # A range may be empty, because the next version with the same bytes may store its zeros the other way.
+    is_ascending = offsets == sorted(offsets)
     if len(offsets) % 2 or not is_ascending or any(at > size or (at % HOLE_BLOCK and at != size) for at in offsets):
         return f"impossible extents: data at {offsets} in {size} bytes"
     bounds = [0, *offsets, size]

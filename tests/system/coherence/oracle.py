@@ -34,6 +34,7 @@ class Change:
     appended: bytes = b""
     empties: bool = False
     by_command: bool = False
+    is_cached: bool = False  # it went through the kernel's pages
     sets_mtime: bool = False  # it is a utimes
     follows: frozenset["Change"] = frozenset()  # what was published, or made by the same mount, before this change
     mtime_ns: int | None = None  # known from utimes, or from the first observation
@@ -211,6 +212,10 @@ class History:
     def is_certain(self, mount: str) -> bool:
         """Returns whether the mount must show the latest version, which the local file has."""
         return not (self.removed_ns or self.race or self.missed(mount)) and self.can_change(mount, Kind.DATA)
+
+    def has_cached_appends(self, mount: str) -> bool:
+        """A read that ends within the kernel's size may get these without a request, at offsets that are not final."""
+        return any(c.mount == mount and c.kind is Kind.APPEND and c.is_cached for c in self.unpublished())
 
     def can_use_cached_size(self, mount: str) -> bool:
         """Page faults, sendfile, splice and copy_file_range use the kernel's size, and send no request beyond it.

@@ -114,9 +114,10 @@ class Sequence:
 
     def record(self, file: File, mount: str, kind: Kind, step: Step) -> None:
         """Makes the state of the local file a version. Its extended attribute is kept here, as tmpfs may have none."""
+        flags = self.handles[step.handle].flags if step.handle else 0
         change = Change(mount, kind, step.handle, self.began_ns, step.payload() if kind is Kind.APPEND else b"",
-                        by_command=step.way == "put", sets_mtime=step.way == "utimes",
-                        mtime_ns=step.value if step.way == "utimes" else None)
+                        by_command=step.way == "put", is_cached=flags & (os.O_RDWR | os.O_DIRECT) == os.O_RDWR,
+                        sets_mtime=step.way == "utimes", mtime_ns=step.value if step.way == "utimes" else None)
         with open(file.model, "rb") as model:
             status, data = os.fstat(model.fileno()), model.read()
         xattr = file.history.latest.xattr if file.history.versions else b""
@@ -237,17 +238,19 @@ class Sequence:
     def step_read(self, step: Step) -> None:
         handle = self.handle_of(step.handle, only_mapping=step.way == "mapping")
         require(not handle.flags & os.O_WRONLY)
-        require(step.way in ("read", "pread") or handle.file.history.can_use_cached_size(handle.mount))
+        history = handle.file.history
+        asks = step.way in ("read", "pread") and not (step.length and history.has_cached_appends(handle.mount))
+        require(asks or history.can_use_cached_size(handle.mount))
         length = min(step.length or calls.MAPPING_SIZE, calls.MAPPING_SIZE - step.offset)
         compare = observations.compare_pages if step.way in calls.MAPPED_WAYS else observations.compare_read
         try:
             got = calls.READS[step.way](handle.real, step.offset, length)
             self.check(handle.file, handle.mount, functools.partial(compare, got, step.offset, length))
         except (OSError, Mismatch):
-            if not handle.file.history.may_have_lost_old_data(handle.mount):
+            if not history.may_have_lost_old_data(handle.mount):
                 raise
         if not step.length:
-            handle.file.history.on_size_shown(handle.mount)
+            history.on_size_shown(handle.mount)
 
     def step_copy(self, step: Step) -> None:
         target, source = self.handle_of(step.handle), self.handle_of(step.source)
