@@ -82,10 +82,13 @@ class History:
 
     # What the manual promises.
 
-    def permitted(self, observer: str) -> list[Version]:
+    def reachable(self, observer: str) -> list[Version]:
         """An observer never goes back, because "a mount holds one version of a file at a time"."""
         floor = self.required[observer] | self.seen[observer]
-        return [version for version in self.versions if version.changes >= floor and not self.lacks_appends(version)]
+        return [version for version in self.versions if version.changes >= floor]
+
+    def permitted(self, observer: str) -> list[Version]:
+        return [version for version in self.reachable(observer) if not self.lacks_appends(version)]
 
     def permitted_permissions(self, version: Version) -> list[Version]:
         """Returns the versions whose mode and owner may be shown with this one: "removed permissions at once"."""

@@ -132,7 +132,9 @@ class Sequence:
         if not matches:
             is_old = any(not compare(version) for version in file.history.versions)
             raise Mismatch("\nor ".join(reversed(differences)) + "\nan outdated version matches" * is_old)
-        file.history.on_observation(observer, matches)
+        # A read that ends before an append does not prove that the mount has switched to it.
+        earlier = [old for old in file.history.reachable(observer) if old not in versions and not compare(old)]
+        file.history.on_observation(observer, matches + earlier)
         return matches
 
     def check_stat(self, file: File, mount: str, got: os.stat_result) -> None:
