@@ -43,6 +43,13 @@ uint64_t inode_stored(const struct inode *inode)
     return content ? content->view.extents.bytes : inode->seen.stored;
 }
 
+/* The kernel may have dirty pages, and `tar -S` takes a file without blocks for one hole. */
+static bool may_fill_only_hole(const struct inode *inode)
+{
+    return inode->mappers > 0 && content_loaded(inode) && inode_stored(inode) == 0 &&
+           inode->content->view.attributes.size > 0;
+}
+
 void inode_stat(const struct inode *inode, struct stat *attr)
 {
     const struct content *content = content_loaded(inode) ? inode->content : NULL;
@@ -74,8 +81,7 @@ void inode_stat(const struct inode *inode, struct stat *attr)
         .st_ctim = timespec_of(ctime_ns)};
     if (inode->seen.sibling)
         attr->st_mode &= ~(mode_t)0222;
-    /* The kernel may have dirty pages, and `tar -S` takes a file without blocks for one hole. */
-    if (inode->mappers > 0 && attr->st_blocks == 0 && attr->st_size > 0)
+    if (may_fill_only_hole(inode))
         attr->st_blocks = 1;
 }
 
@@ -175,7 +181,8 @@ void inode_invalidate_attr(struct inode *inode)
 void inode_check_attr(struct inode *inode)
 {
     uint64_t version = version_of(inode);
-    if ((inode->told != 0 && inode->told != version) || !inode_grant_attr(inode))
+    if ((inode->told != 0 && inode->told != version) || may_fill_only_hole(inode) ||
+        !inode_grant_attr(inode))
         inode_invalidate_attr(inode);
     inode->told = version;
 }
