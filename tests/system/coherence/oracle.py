@@ -186,7 +186,7 @@ class History:
             self.published |= own[-1].follows | {own[-1]}
 
     def may_have_lost_old_data(self, mount: str) -> bool:
-        """Old data "stays readable through open descriptors for 5 s" if a mount replaces it. A command frees it at exit."""
+        """Old data "stays readable through open descriptors for 5 s" if a mount replaces it. put frees it at exit."""
         replaced = [0 if change.by_command else change.began_ns for change in self.changes
                     if change not in self.required[mount] and change.kind in (Kind.DATA, Kind.MAPPED)]
         replaced += [self.removed_ns] if self.removed_ns else []

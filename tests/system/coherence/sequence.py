@@ -222,7 +222,8 @@ class Sequence:
         kind = Kind.APPEND if way == "append" else Kind.MAPPED if way in calls.MAPPED_WAYS else Kind.DATA
         size = len(history.latest.data)
         start = size if way in ("append", "seek_end") else step.offset
-        require(handle.flags & (os.O_RDWR if kind is Kind.MAPPED else WRITABLE) and history.can_change(handle.mount, kind))
+        require(handle.flags & (os.O_RDWR if kind is Kind.MAPPED else WRITABLE))
+        require(history.can_change(handle.mount, kind))
         require(kind is Kind.MAPPED or bool(handle.flags & os.O_APPEND) == (kind is Kind.APPEND))
         require(step.length and start + step.length <= (size if kind is Kind.MAPPED else MAX_FILE_SIZE))
         # File systems differ on whether a call without an effect sets the times.

@@ -67,7 +67,8 @@ for name, (action, owner, root_mode, user_mode) in ACTIONS.items():
             print(f"{name}, uid {uid}: done {done}, mode {mode:o}, capability {kept}")
 
 # Without group execution, the set-group-ID bit goes only if the writer is outside the file's group.
-CHANGES = {name: ACTIONS[name][0] for name in ("a write", "a write through pages", "a truncation", "an open with O_TRUNC")}
+CHANGES = {name: ACTIONS[name][0]
+           for name in ("a write", "a write through pages", "a truncation", "an open with O_TRUNC")}
 CHANGES["an allocation"] = lambda path: os.posix_fallocate(os.open(path, os.O_WRONLY), 0, 100)
 GROUP = 2000
 for name, action in CHANGES.items():
