@@ -85,7 +85,7 @@ static void other_changes_wait_briefly_for_a_close(void **state)
     uint64_t handle = write_unpublished(10, O_APPEND);
     size_t puts = store.puts;
     assert_int_equal(set_mode(0755), 0);
-    assert_int_equal(set((struct stat){.st_mtim = {OLD_TIME}}, FS_SET_MTIME), 0);
+    assert_int_equal(set((struct stat){.st_mtim.tv_sec = OLD_TIME}, FS_SET_MTIME), 0);
     assert_int_equal(store.puts, puts);
     pass_ms(ATTRIBUTES_DELAY_MS);
     assert_int_equal(stat_in(reader).st_mode, S_IFREG | 0755);
@@ -159,7 +159,7 @@ static void an_mtime_keeps_its_place_among_the_writes(void **state)
     (void)state;
     for (int writes_later = 0; writes_later < 2; writes_later++) {
         uint64_t handle = write_unpublished(10, O_TRUNC);
-        assert_int_equal(set((struct stat){.st_mtim = {OLD_TIME}}, FS_SET_MTIME), 0);
+        assert_int_equal(set((struct stat){.st_mtim.tv_sec = OLD_TIME}, FS_SET_MTIME), 0);
         if (writes_later)
             assert_int_equal(write_at(writer, handle, 3, "er", 0), 0);
         pass_ms(ATTRIBUTES_DELAY_MS);
