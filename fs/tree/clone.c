@@ -95,21 +95,16 @@ static void leave_slot(struct task *task)
 void task_end(struct task *task, const struct reply *failure)
 {
     struct clone *clone = task->clone;
+    struct task *next_name = task->next_name;
     if (failure != NULL)
         report(clone, task->path, task->kind, failure);
     else if (task->state == TASK_NEW)
         clone->options.totals->names++;
     leave_slot(task);
     task_finish(task, failure == NULL);
-    clone_run(clone);
-}
-
-void task_wait_for(struct task *task, struct task *first)
-{
-    leave_slot(task);
-    reply_clear(&task->inspected);
-    list_push_back(&first->waiting, &task->link);
-    clone_run(task->clone);
+    clone_run(clone); /* does not end the clone while `next_name` has a slot */
+    if (next_name != NULL)
+        task_take_turn(next_name);
 }
 
 static void task_start(struct task *task)

@@ -21,6 +21,8 @@
 /* Few large files are copied at once: each has up to 64 requests, or unshared data, in flight. */
 enum { LARGE_FILE_SIZE = 1 << 20, LARGE_FILES_MAX = 4 };
 
+static const struct vfs_result interrupted = {.error = -EINTR, .why = "interrupted"};
+
 struct vfs_attributes clone_attributes(const struct reply *inspected)
 {
     return (struct vfs_attributes){.set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_ATIME |
@@ -225,7 +227,7 @@ static void file_on_copied(void *arg, const struct vfs_result *result)
     if (!clone->options.on_progress(clone->options.arg))
         clone->is_ended_early = true;
     if (clone->is_ended_early)
-        has_failed(task, &(struct vfs_result){.error = -EINTR, .why = "interrupted"});
+        has_failed(task, &interrupted);
     else if (task->offset < (uint64_t)task->inspected.attr.st_size)
         file_find_data(task);
     else
@@ -311,31 +313,55 @@ static void link_make(void *arg, int error)
                  target_of(task), VFS_EXCLUSIVE, task_on_done, task);
 }
 
-/* Starts a hard link to the file's first copy, or returns false if this task must make that copy.
- * Links to one file are made one at a time, because each changes its record. */
-static bool link_to_first_copy(struct task *task)
+static void entry_create(struct task *task)
+{
+    const struct clone *clone = task->clone;
+    if (S_ISDIR(task->kind))
+        vfs_make(clone->target, target_of(task),
+                 &(struct vfs_attributes){.attr.st_mode = S_IFDIR | 0700}, NULL, VFS_EXCLUSIVE,
+                 directory_on_made, task);
+    else if (S_ISREG(task->kind))
+        file_open(task, 0);
+    else if (S_ISLNK(task->kind))
+        vfs_readlink(clone->options.source, (struct vfs_path){.at = task->inspected.node},
+                     symlink_on_read, task);
+    else
+        make_special(task, NULL);
+}
+
+void task_take_turn(struct task *task)
 {
     struct clone *clone = task->clone;
     struct slice first;
+    if (clone->is_ended_early) {
+        has_failed(task, &interrupted);
+    } else if (scratch_map_get(clone->options.links, link_key(task), &first)) {
+        task->link_path =
+            base_string(sorter_value_take(first, &task->file_id, sizeof task->file_id));
+        note_file(task, link_make);
+    } else if (!links_have_failed(task)) {
+        entry_create(task);
+    }
+}
+
+/* The names of one file are made one at a time, because each changes its record. They form a chain,
+ * in which each task continues the next, so waiting costs no request. */
+static void link_await_turn(struct task *task)
+{
     for (size_t i = 0; i < CLONE_SLOTS; i++) {
-        struct task *other = clone->slots[i];
-        if (other != NULL && other != task && has_several_names(other) &&
-            slice_equal(link_key(other), link_key(task))) {
-            task_wait_for(task, other);
-            return true;
+        struct task *other = task->clone->slots[i];
+        if (other != NULL && other != task && other->next_name == NULL &&
+            has_several_names(other) && slice_equal(link_key(other), link_key(task))) {
+            other->next_name = task;
+            return;
         }
     }
-    if (!scratch_map_get(clone->options.links, link_key(task), &first))
-        return links_have_failed(task);
-    task->link_path = base_string(sorter_value_take(first, &task->file_id, sizeof task->file_id));
-    note_file(task, link_make);
-    return true;
+    task_take_turn(task);
 }
 
 static void task_on_inspected(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
-    const struct clone *clone = task->clone;
     if (has_failed(task, result))
         return;
     reply_store(&task->inspected, result);
@@ -345,19 +371,10 @@ static void task_on_inspected(void *arg, const struct vfs_result *result)
         return;
     }
     task->kind = result->attr.st_mode & S_IFMT;
-    if (has_several_names(task) && link_to_first_copy(task))
-        return;
-    if (S_ISDIR(task->kind))
-        vfs_make(clone->target, target_of(task),
-                 &(struct vfs_attributes){.attr.st_mode = S_IFDIR | 0700}, NULL, VFS_EXCLUSIVE,
-                 directory_on_made, task);
-    else if (S_ISREG(task->kind))
-        file_open(task, 0);
-    else if (S_ISLNK(task->kind))
-        vfs_readlink(clone->options.source, (struct vfs_path){.at = result->node}, symlink_on_read,
-                     task);
+    if (has_several_names(task))
+        link_await_turn(task);
     else
-        make_special(task, NULL);
+        entry_create(task);
 }
 
 void task_run(struct task *task)

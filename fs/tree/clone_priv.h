@@ -22,9 +22,7 @@ struct task {
     enum task_state state;
     mode_t kind;
     bool may_be_transient;
-    /* The tasks that cannot start before this one has run: the entries of a directory, or the other
-     * names of a file. */
-    struct list waiting;
+    struct list waiting; /* the entries of a directory that has yet to be created */
     size_t holds; /* of a directory: its own creation, the walker, and each unfinished entry */
     struct vfs_node *source, *target; /* of a directory */
 
@@ -35,6 +33,7 @@ struct task {
     uint64_t offset;
     struct toystore_op file_id;
     char *link_path; /* of the file's first copy, if this is a further name */
+    struct task *next_name; /* another name of the file, which waits in its slot for this task */
     bool is_large;   /* counted in clone->large_files */
     char path[];
 };
@@ -61,10 +60,10 @@ struct clone {
 /* ---- clone.c ---- */
 /* Ends the cloning of one entry, so that another can start. `failure` is NULL after a success. */
 void task_end(struct task *task, const struct reply *failure);
-/* Suspends a running task, and starts it again after the task `first` has ended. */
-void task_wait_for(struct task *task, struct task *first);
 
 /* ---- clone_entry.c ---- */
 void task_run(struct task *task);
+/* Continues a task for a file with hard links, when no task for another of its names is ahead. */
+void task_take_turn(struct task *task);
 
 #endif
