@@ -412,15 +412,20 @@ static void copy_one(struct pass *pass, struct copy_entry *entry)
 {
     struct copier *copier = pass->copier;
     struct row *row = &entry->row;
+    struct progress *progress = &copier->progress;
+    uint64_t expected_bytes = row->seen.size, earlier_bytes = progress->done_bytes;
     if (pass->vanished != NULL && path_is_within(entry->path, pass->vanished)) {
         row->mark = ROW_VANISHED;
     } else if (row->is_directory ? copy_directory(pass, entry) : copy_file(pass, entry)) {
         row->known = row->seen;
         row->is_known = row->is_copied = true;
         store_io_note_progress(pass->io);
-        copier->progress.files++;
-        progress_update(&copier->progress);
+        progress->files += !row->is_directory;
     }
+    /* Holes and further hard links take no bytes, and the file may have changed since the scan. */
+    progress_skip(progress, expected_bytes);
+    progress->total_bytes += progress->done_bytes - earlier_bytes;
+    progress_update(progress);
     copier->vanished += row->mark == ROW_VANISHED;
     row_table_store(pass->scan->rows, entry->position, row);
 }

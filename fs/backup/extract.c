@@ -42,6 +42,7 @@ static void record_failure(struct extraction *extraction, const char *path, mode
 {
     path_map_put(&extraction->failed, slice_str(path), BYTES_OF(kind));
     extraction->failures++;
+    progress_end(&extraction->progress);
     if (!store_io_failed(extraction->io))
         report_path(path, why);
 }
@@ -106,6 +107,7 @@ static void record_job(struct job *job, int error)
         return;
     }
     record_success(extraction, member->path, &job->call);
+    extraction->progress.files += !member_is_directory(member);
     if (member_is_directory(member))
         record_directory(job);
     else if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target))
@@ -122,10 +124,12 @@ static struct commit *commit_at(struct extraction *extraction, uint64_t number)
 static void finish_oldest_commit(struct extraction *extraction)
 {
     struct commit *commit = commit_at(extraction, extraction->commits_ended++);
-    if (store_io_wait(extraction->io, &commit->reply) < 0)
+    if (store_io_wait(extraction->io, &commit->reply) < 0) {
         record_failure(extraction, commit->path, S_IFREG, commit->reply.why);
-    else
+    } else {
         record_success(extraction, commit->path, &commit->reply);
+        extraction->progress.files++;
+    }
     reply_clear(&commit->reply);
     free(commit->path);
 }
@@ -323,6 +327,8 @@ bool extraction_has_failed(struct extraction *extraction, const char *path)
 void extraction_finish(struct extraction *extraction, bool complete)
 {
     finish_commits(extraction);
+    progress_update(&extraction->progress);
+    progress_end(&extraction->progress);
     job_forget_parent(extraction);
     if (extraction->versions)
         bucket_restore_end_archive(extraction->versions, complete && !spill_has_failed());

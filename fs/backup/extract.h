@@ -32,6 +32,7 @@ struct extraction {
     struct settings_restore *settings; /* NULL: quotas and classes are ignored */
     struct bucket_restore *versions;   /* NULL only if no member comes from an archive */
     unsigned failures;                 /* each was printed */
+    struct progress progress;          /* `files` counts the restored members but directories */
 
     /* Private. */
     struct path_map deletions;   /* set */

@@ -246,10 +246,11 @@ static int begin_archive(struct extraction *extraction, const struct restore_req
 static int restore_archive(struct extraction *extraction, const struct restore_request *request,
                            struct chain *chain, const char *file)
 {
-    struct progress progress = {0};
-    struct tar_reader *reader = tar_reader_open(file, &progress, verification_of(request));
+    struct progress *progress = &extraction->progress;
+    struct tar_reader *reader = tar_reader_open(file, progress, verification_of(request));
     if (reader == NULL)
         return EXIT_NO;
+    *progress = (struct progress){.verb = progress->verb, .total_bytes = tar_reader_size(reader)};
     struct member *member = tar_reader_next(reader);
     struct label label = *tar_reader_label(reader);
     int status = tar_reader_is_broken(reader)
@@ -341,6 +342,7 @@ static int restore_chain(struct store_client *client, const struct restore_reque
     struct extraction extraction = {.io = &io,
                                     .top_path = request->directory,
                                     .existing = VFS_REPLACE,
+                                    .progress.verb = "restored",
                                     .settings = request->settings ? &settings : NULL};
     store_io_open(&io, client->remote);
     extraction.versions = bucket_restore_new(&extraction, request->activates_rules);

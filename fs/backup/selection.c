@@ -217,8 +217,8 @@ static void extract_wanted(struct extraction *extraction, struct tar_reader *rea
 static bool extract_from(const struct selection *selection, struct extraction *extraction,
                          uint64_t file, struct sorter *all, enum verification verification)
 {
-    struct progress progress = {0};
-    struct tar_reader *reader = tar_reader_open(selection->files[file], &progress, verification);
+    struct tar_reader *reader =
+        tar_reader_open(selection->files[file], &extraction->progress, verification);
     struct member *member;
     struct wanted next;
     if (reader == NULL)

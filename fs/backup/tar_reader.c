@@ -106,8 +106,6 @@ static struct tar_reader *reader_open(const char *file, struct progress *progres
         tar_reader_close(reader);
         return NULL;
     }
-    if (progress)
-        *progress = (struct progress){.verb = "restored", .total_bytes = reader->source.file_size};
     return reader;
 }
 
@@ -120,6 +118,11 @@ struct tar_reader *tar_reader_open(const char *file, struct progress *progress,
         reader->source.is_summing = verification != VERIFY_NOTHING;
     }
     return reader;
+}
+
+uint64_t tar_reader_size(const struct tar_reader *reader)
+{
+    return reader->source.file_size;
 }
 
 const struct label *tar_reader_label(const struct tar_reader *reader)
@@ -152,8 +155,6 @@ bool tar_reader_saw_all(const struct tar_reader *reader)
 bool tar_reader_close(struct tar_reader *reader)
 {
     bool in_order = reader->problems == 0;
-    if (reader->progress)
-        progress_end(reader->progress);
     archive_read_free(reader->tar);
     tar_source_free(&reader->source);
     close(reader->fd);
@@ -419,12 +420,14 @@ static void reach_end(struct tar_reader *reader, struct slice headers)
         give_up(reader);
 }
 
-static void update_progress(struct tar_reader *reader, unsigned files)
+static void update_progress(struct tar_reader *reader, size_t data_size)
 {
     if (reader->progress == NULL)
         return;
-    reader->progress->files += files;
-    reader->progress->done_bytes = tar_source_progress(&reader->source);
+    if (reader->progress->total_bytes > 0)
+        reader->progress->done_bytes = tar_source_progress(&reader->source);
+    else
+        reader->progress->done_bytes += data_size;
     progress_update(reader->progress);
 }
 
@@ -456,7 +459,7 @@ struct member *tar_reader_next(struct tar_reader *reader)
             member = read_member(reader, entry, headers, status == ARCHIVE_WARN);
         }
     }
-    update_progress(reader, member != NULL);
+    update_progress(reader, 0);
     return member;
 }
 
@@ -478,7 +481,7 @@ bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct sli
         give_up(reader);
     *ret_offset = (uint64_t)offset;
     *ret_data = slice_of(data, size);
-    update_progress(reader, 0);
+    update_progress(reader, size);
     return status == ARCHIVE_OK;
 }
 

@@ -41,10 +41,15 @@ enum verification {
 
 struct tar_reader;
 
-/* Opens the archive `file` for reading; "-" is standard input. `progress` may be NULL. Prints the
- * cause and returns NULL if the file is not a readable archive. */
+/* Opens the archive `file` for reading; "-" is standard input. Prints the cause and returns NULL
+ * if the file is not a readable archive.
+ *
+ * `progress` may be NULL. If it has a total, which must be tar_reader_size(), the reader counts
+ * its position in the file there. Otherwise it counts the bytes that tar_reader_data() returns. */
 struct tar_reader *tar_reader_open(const char *file, struct progress *progress,
                                    enum verification verification);
+/* Returns the size of the archive's file, or 0 for a pipe. */
+uint64_t tar_reader_size(const struct tar_reader *reader);
 /* Reads and returns the next member, which the caller frees; NULL at the end, or if the archive is
  * broken. A member that is unusable, such as one with ".." in its name, is reported and skipped. */
 struct member *tar_reader_next(struct tar_reader *reader);

@@ -2,10 +2,13 @@
 #include "client/progress.h"
 
 #include "base/clock.h"
+#include "client/size.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
+
+#define ERASE_TO_END_OF_LINE "\033[K"
 
 enum { WIDTH = 30, REDRAW_MS = 200 };
 
@@ -14,25 +17,34 @@ bool progress_is_shown(void)
     return isatty(STDERR_FILENO) == 1;
 }
 
+/* Work can turn out larger than its total, as when a file grows. The total then follows it. */
 static void draw(const struct progress *progress, const char *end)
 {
-    if (progress->has_no_total) {
-        fprintf(stderr, "\r%s %" PRIu64 " files", progress->verb, progress->files);
-        if (progress->done_bytes > 0)
-            fprintf(stderr, ", %" PRIu64 " MiB", progress->done_bytes >> 20);
-        fputs(end, stderr);
-        return;
+    char done[SIZE_TEXT_SIZE], all[SIZE_TEXT_SIZE];
+    uint64_t total = max_u64(progress->total_bytes, progress->done_bytes);
+    bool has_bar = progress->total_bytes > 0 && !progress->has_no_total;
+    fprintf(stderr, "\r%s ", progress->verb);
+    if (has_bar) {
+        char bar[WIDTH + 1] = {0};
+        double filled = (double)progress->done_bytes / (double)total * WIDTH;
+        for (unsigned i = 0; i < WIDTH; i++)
+            bar[i] = i + 1 <= filled ? '#' : '.';
+        fprintf(stderr, "[%s] ", bar);
     }
-    char bar[WIDTH + 1] = {0};
-    uint64_t total = progress->total_bytes;
-    uint64_t filled = total ? progress->done_bytes * WIDTH / total : WIDTH;
-    for (unsigned i = 0; i < WIDTH; i++)
-        bar[i] = i < filled ? '#' : '.';
-    char files[40] = "";
+    bool has_bytes = has_bar || progress->bytes_only || progress->done_bytes > 0;
     if (!progress->bytes_only)
-        snprintf(files, sizeof files, "%" PRIu64 " files, ", progress->files);
-    fprintf(stderr, "\r%s [%s] %s%" PRIu64 " of %" PRIu64 " MiB%s", progress->verb, bar, files,
-            progress->done_bytes >> 20, total >> 20, end);
+        fprintf(stderr, "%" PRIu64 " file%s%s", progress->files, progress->files == 1 ? "" : "s",
+                has_bytes ? ", " : "");
+    if (has_bytes)
+        fputs(size_format(progress->done_bytes, done), stderr);
+    if (has_bar)
+        fprintf(stderr, " of %s", size_format(total, all));
+    fprintf(stderr, ERASE_TO_END_OF_LINE "%s", end);
+}
+
+void progress_skip(struct progress *progress, uint64_t bytes)
+{
+    progress->total_bytes -= min_u64(bytes, progress->total_bytes);
 }
 
 void progress_update(struct progress *progress)

@@ -6,7 +6,8 @@
 
 struct progress {
     const char *verb;
-    uint64_t done_bytes, total_bytes, files;
+    uint64_t done_bytes, files;
+    uint64_t total_bytes; /* 0: unknown, so there is no bar */
     bool bytes_only;   /* `files` is not shown */
     bool has_no_total; /* so there is no bar */
     uint64_t drawn_ms; /* 0: nothing is drawn */
@@ -14,6 +15,8 @@ struct progress {
 
 bool progress_is_shown(void);
 void progress_update(struct progress *progress);
+/* Takes bytes that have needed no work, such as those of a hole, out of the total. */
+void progress_skip(struct progress *progress, uint64_t bytes);
 /* Draws the progress bar a last time and ends its line, if the bar has been drawn before. */
 void progress_end(struct progress *progress);
 

@@ -86,7 +86,7 @@ static bool rewrite_file(struct rewriter *rewriter, const struct walk_step *step
         scratch_map_put(&rewriter->visited, inode, slice_str(""));
     rewriter->files += rewriter->reply.size > 0;
     reply_clear(&rewriter->reply);
-    rewriter->progress.files++;
+    rewriter->progress.files = rewriter->files;
     progress_update(&rewriter->progress);
     return error != -ENOENT;
 }
@@ -178,6 +178,7 @@ static void rewrite_versions(struct version_walk *walk, const struct reply *read
         error = error == -ENOENT ? 0 : error;
         why = rewriter->reply.why;
     }
+    rewriter->progress.files = rewriter->files;
     char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
     if (error < 0 || interrupt_is_pending())
         note_failure(rewriter, path, error, why);

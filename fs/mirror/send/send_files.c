@@ -11,10 +11,13 @@ struct transfer {
     struct message kept; /* a KEEP that the next range may extend; b is 0 if there is none */
 };
 
-static void show_progress(struct transfer *transfer, uint64_t offset)
+/* Counts `size` bytes at `offset` as sent. The bytes before them that were not sent are holes, or
+ * the receiver has them. */
+static void show_progress(struct transfer *transfer, uint64_t offset, uint64_t size)
 {
-    run_progress.done_bytes += offset - transfer->shown;
-    transfer->shown = offset;
+    progress_skip(&run_progress, offset - transfer->shown);
+    run_progress.done_bytes += size;
+    transfer->shown = offset + size;
     progress_update(&run_progress);
 }
 
@@ -33,13 +36,13 @@ static bool send_range(void *arg, uint64_t offset, uint64_t size, const uint8_t 
     if (bytes == NULL) {
         transfer->kept.a = offset - transfer->kept.b;
         transfer->kept.b += size;
-        show_progress(transfer, offset + size);
+        show_progress(transfer, offset + size, 0);
         return true;
     }
     for (uint64_t at = 0; at < size; at += STREAM_FRAME_BYTES_MAX) {
         struct slice part = slice_of(bytes + at, min_u64(size - at, STREAM_FRAME_BYTES_MAX));
         link_send(transfer->link, (struct message){MESSAGE_DATA, offset + at, 0, part});
-        show_progress(transfer, offset + at + part.size);
+        show_progress(transfer, offset + at, part.size);
     }
     return true;
 }
@@ -53,7 +56,7 @@ static void send_file(struct link *link, struct opened new, struct opened old, u
                                      .a = new.entry,
                                      .b = vfs_origin(new.reply->file)});
     run_progress.files++;
-    show_progress(&transfer, tree_get(&new.scanned->tree, new.entry).attr.size);
+    show_progress(&transfer, tree_get(&new.scanned->tree, new.entry).attr.size, 0);
 }
 
 void send_files(struct link *link, struct scanned_tree *old, struct scanned_tree *new,
