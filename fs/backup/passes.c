@@ -1,18 +1,17 @@
 /* Writes a directory tree into an archive; see passes.h. */
 #include "backup/passes.h"
 
-#include "base/quote.h"
 #include "backup/bucket_export.h"
 #include "backup/changes.h"
 #include "backup/format.h"
 #include "backup/increment_guard.h"
 #include "backup/kept_paths.h"
+#include "client/census.h"
 #include "client/spill.h"
 
-#include <stdlib.h>
-
-/* A busy tree never settles. It gets at least PASSES_MIN passes, and more while they are quick. */
-enum { PASSES_MIN = 3, CATCH_UP_MS = 4000 };
+/* A busy tree never settles. After CATCH_UPS_FIRST passes in vain it gets a census, and then
+ * CATCH_UPS_LAST passes, or more while they are quick. */
+enum { CATCH_UPS_FIRST = 2, CATCH_UPS_LAST = 2, CATCH_UP_MS = 2000 };
 
 struct passes {
     struct copier *copier;
@@ -21,10 +20,7 @@ struct passes {
     struct tree_scan scan; /* the last one */
     uint64_t scanned_ms;   /* when it ended */
     struct path_sorter deleted;
-    /* Inode number -> a path under which it was listed, but was gone when it was to be read. */
-    struct sorter sightings;
     struct bucket_export buckets;
-    char *unsettled; /* a path that changed in the last pass; NULL if none did */
 };
 
 /* Lists the tree. A file that an earlier pass has found lost is not tried again. */
@@ -71,19 +67,15 @@ static void first_pass(struct passes *passes)
 
 /* ---- catching up with the current files ---- */
 
-static void note_outcome(struct passes *passes)
+/* Returns true if the last pass has found no change. */
+static bool is_settled(struct passes *passes)
 {
-    free(passes->unsettled);
-    passes->unsettled = NULL;
-    for (struct row_cursor at = {.rows = passes->scan.rows}; row_cursor_next(&at);) {
-        if (at.row->mark == ROW_CHANGED || at.row->mark == ROW_VANISHED) {
-            free(passes->unsettled);
-            passes->unsettled = base_string(slice_str(at.path));
-        }
-        if (at.row->mark == ROW_VANISHED)
-            SORTER_ADD(&passes->sightings, BYTES_OF(at.row->seen.inode),
-                       slice_of(at.path, strlen(at.path) + 1));
-    }
+    struct row_cursor at = {.rows = passes->scan.rows};
+    bool has_change = false;
+    while (!has_change && row_cursor_next(&at))
+        has_change = at.row->mark == ROW_CHANGED || at.row->mark == ROW_VANISHED;
+    row_cursor_end(&at);
+    return !has_change;
 }
 
 static void catch_up_pass(struct passes *passes)
@@ -102,59 +94,52 @@ static void catch_up_pass(struct passes *passes)
     if (copier_can_continue(copier))
         changes_select_renamed(scan, &passes->deleted);
     copy_paths(copier, BACKUP_MOVED, &passes->deleted);
-    note_outcome(passes);
 }
 
-/* Reports, and counts as a failure, each file that was seen under several names but that no pass
- * could copy. Such a file is known to exist, so the backup is incomplete. */
-static void report_never_copied(struct passes *passes)
+/* Runs `count` passes, and more for `ms`. Returns true as soon as no further pass is of use. */
+static bool settle(struct passes *passes, unsigned count, unsigned ms)
 {
-    struct sorter *sightings = &passes->sightings;
-    struct sorter_record record;
-    for (struct row_cursor at = {.rows = passes->scan.rows}; row_cursor_next(&at);)
-        if (at.row->is_known) /* a record without a path */
-            sorter_add(sightings, BYTES_OF(at.row->known.inode), NULL, 0);
-    sorter_seal(sightings);
-    while (sorter_peek(sightings, &record)) {
-        uint64_t inode;
-        char *first = base_string(record.value);
-        bool has_moved = false, is_copied = false;
-        sorter_value_take(record.key, &inode, sizeof inode);
-        for (; sorter_peek(sightings, &record) && slice_equal(record.key, BYTES_OF(inode));
-             sorter_pop(sightings)) {
-            is_copied = record.value.size == 0; /* such records were added last */
-            has_moved =
-                has_moved || (!is_copied && strcmp((const char *)record.value.data, first) != 0);
-        }
-        if (has_moved && !is_copied && !spill_has_failed()) {
-            report_path(first, "was renamed each time that it was to be read; back up from a "
-                               "snapshot (toystore config history on)");
-            passes->copier->failures++;
-        }
-        free(first);
+    struct copier *copier = passes->copier;
+    uint64_t until_ms = store_io_now_ms(copier->io) + ms;
+    for (unsigned done = 0; copier_can_continue(copier) && copier->failures == 0; done++) {
+        if (done >= count && store_io_now_ms(copier->io) >= until_ms)
+            return false;
+        catch_up_pass(passes);
+        if (is_settled(passes))
+            break;
+    }
+    return true;
+}
+
+/* The versions of a bucket are archived only if the last scan has the bucket. */
+static void note_archived(struct passes *passes, struct census *census)
+{
+    for (struct row_cursor at = {.rows = passes->scan.rows}; row_cursor_next(&at);) {
+        const struct row *row = at.row;
+        if (row->mark == ROW_LOST)
+            census_note_copied(census, row->seen.inode);
+        else if (row->is_known && !row->is_outdated && (row_is_present(row) || !row->is_bucket))
+            census_note_copied(census, row->known.inode);
     }
 }
 
+/* A pass that finds no change proves that the archive has every file. Without such a pass, a census
+ * decides whether a file has escaped all passes by renames. */
 static void catch_up(struct passes *passes)
 {
     struct copier *copier = passes->copier;
-    uint64_t until_ms = store_io_now_ms(copier->io) + CATCH_UP_MS;
-    unsigned count = 1;
-    note_outcome(passes);
-    do {
-        if (!copier_can_continue(copier) || copier->failures > 0)
-            return;
-        catch_up_pass(passes);
-        count++;
-    } while (passes->unsettled && (count < PASSES_MIN || store_io_now_ms(copier->io) < until_ms));
-    if (passes->unsettled == NULL || !copier_can_continue(copier))
+    struct census census;
+    if (settle(passes, CATCH_UPS_FIRST, 0))
         return;
-    report_never_copied(passes);
-    progress_end(&copier->progress);
-    fprintf(stderr,
-            "toystore: names were still changing after %u passes, for example at %s; only a backup "
-            "from a snapshot shows a single point in time\n",
-            count, *passes->unsettled ? quote_name(passes->unsettled) : ".");
+    census_take(&census, copier->io, passes->top);
+    if (!settle(passes, CATCH_UPS_LAST, CATCH_UP_MS)) {
+        progress_end(&copier->progress);
+        client_say("names were still changing after the last pass; only a backup from a snapshot "
+                   "shows a single point in time");
+        note_archived(passes, &census);
+        copier->failures += census_report_missed(&census);
+    }
+    census_free(&census);
 }
 
 void passes_run(struct copier *copier, struct vfs_node *top)
@@ -163,7 +148,6 @@ void passes_run(struct copier *copier, struct vfs_node *top)
     struct passes passes = {
         .copier = copier, .top = top, .index = copier->index ? copier->index : &empty};
     path_sorter_init(&passes.deleted, spill_space(), PATHS_PARENTS_LAST);
-    sorter_init(&passes.sightings, spill_space());
     bucket_export_begin(&passes.buckets, copier, &passes.index->versions);
     first_pass(&passes);
     if (!remote_is_past(copier->io->remote))
@@ -174,6 +158,4 @@ void passes_run(struct copier *copier, struct vfs_node *top)
     progress_end(&copier->progress);
     tree_scan_free(&passes.scan);
     index_free(&empty);
-    sorter_clear(&passes.sightings);
-    free(passes.unsettled);
 }

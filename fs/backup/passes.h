@@ -2,7 +2,8 @@
  *
  * A snapshot takes one pass. Among current files, an entry that is renamed from a directory not yet
  * scanned into one already scanned would be missed. So each further pass scans the names again and
- * appends what is new, until a pass finds every name and every directory time unchanged. */
+ * appends what is new, until a pass finds every name and every directory time unchanged.
+ * If none does, a census (client/census.h) decides whether the archive is complete. */
 #ifndef TOYSTORE_FS_BACKUP_PASSES_H
 #define TOYSTORE_FS_BACKUP_PASSES_H
 

@@ -24,8 +24,9 @@ struct row {
     uint8_t mark;       /* enum row_mark */
     bool is_known;
     bool is_copied;    /* `known` is the stamp of a member of this archive */
+    bool is_outdated;  /* the file differs from `known`, but had vanished when it was to be read */
     bool is_directory; /* that the scan has entered */
-    bool is_bucket;
+    bool is_bucket;    /* if the scan lacks the path: when it was last listed */
     bool is_candidate; /* for a decision that takes several passes, and false between these */
 };
 

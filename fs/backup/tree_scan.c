@@ -51,7 +51,10 @@ static struct row take_old_row(struct scanner *scanner)
     const struct row *old = scanner->old.row;
     struct row row = {0};
     if (old->is_known)
-        row = (struct row){.known = old->known, .is_known = true, .is_copied = old->is_copied};
+        row = (struct row){.known = old->known,
+                           .is_known = true,
+                           .is_copied = old->is_copied,
+                           .is_outdated = old->is_outdated};
     row_cursor_discard_passed(&scanner->old);
     return row;
 }
@@ -62,7 +65,9 @@ static void pass_unlisted(struct scanner *scanner, const char *path)
     struct row_cursor *old = &scanner->old;
     for (; old->row != NULL && (path == NULL || path_compare(old->path, path) < 0);
          row_cursor_next(old)) {
+        bool was_bucket = old->row->is_bucket;
         struct row row = take_old_row(scanner);
+        row.is_bucket = was_bucket;
         if (row.is_known)
             append(scanner->scan, old->path, &row);
     }

@@ -8,6 +8,7 @@ local_sync_source = files('local_sync.c')
 size_source = files('size.c') # linked with the parsers of the command line
 client_sources = barrier_source + receiver_note_decoder_sources + local_sync_source + files(
   'access/parents.c',
+  'census.c',
   'change_log.c',
   'check_call.c',
   'chunk_origins.c',

@@ -8,9 +8,9 @@ struct progress {
     const char *verb;
     uint64_t done_bytes, files;
     uint64_t total_bytes; /* 0: unknown, so there is no bar */
-    bool bytes_only;   /* `files` is not shown */
-    bool has_no_total; /* so there is no bar */
-    uint64_t drawn_ms; /* 0: nothing is drawn */
+    bool bytes_only;      /* `files` is not shown */
+    bool has_no_total;    /* so there is no bar */
+    uint64_t drawn_ms;    /* 0: nothing is drawn */
 };
 
 bool progress_is_shown(void);

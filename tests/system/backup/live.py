@@ -1,5 +1,7 @@
 """live.py MOUNT SCRATCH: a backup of the current files survives changes made while it runs."""
+import contextlib
 import io
+import itertools
 import os
 import signal
 import subprocess
@@ -9,13 +11,14 @@ import threading
 import time
 
 import trees
+import tripwire
 
 mount, scratch = os.fsencode(sys.argv[1]), os.fsencode(sys.argv[2])
 SIZE = 48 << 20  # more than a backup reads ahead
 
 
-def start(*arguments):
-    return subprocess.Popen(['toystore', '--node', os.environ['NODE'], 'backup', '--live', *arguments],
+def start(*arguments, node=os.environ['NODE']):
+    return subprocess.Popen(['toystore', '--node', node, 'backup', '--live', *arguments],
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
 
 
@@ -105,20 +108,15 @@ def renamed_all_the_time():
         os.makedirs(top + b'/' + name)
     write(b'moving/a/keep/f', b'precious')
     copy = restored(start('-', 'moving', '--index', index).communicate()[0], b'moving.copy')
-    stop = threading.Event()
 
-    def move():
-        while not stop.wait(0.02):
-            os.rename(top + b'/a/keep', top + b'/b/keep')
-            stop.wait(0.02)
-            os.rename(top + b'/b/keep', top + b'/a/keep')
+    def move(number):
+        places = top + b'/a/keep', top + b'/b/keep'
+        time.sleep(0.02)
+        os.rename(places[number % 2], places[1 - number % 2])
 
-    mover = threading.Thread(target=move)
-    mover.start()
-    backup = start('-', 'moving', '--index', index)
-    archive, said = backup.communicate()
-    stop.set()
-    mover.join()
+    with repeating(move):
+        backup = start('-', 'moving', '--index', index)
+        archive, said = backup.communicate()
     if backup.returncode == 0:
         restored(archive, b'moving.copy')
     else:
@@ -126,6 +124,94 @@ def renamed_all_the_time():
     assert any(path.endswith(b'keep/f') for path in trees.paths_below(copy)), said
 
 
+@contextlib.contextmanager
+def repeating(*steps):
+    """Calls each step with 0, 1, 2 and so on, in a thread of its own."""
+    stop = threading.Event()
+
+    def repeat(step):
+        for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+            step(number)
+
+    threads = [threading.Thread(target=repeat, args=[step]) for step in steps]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+def contents_of(archive):
+    with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
+        return {tar.extractfile(member).read() for member in tar if member.isreg()}
+
+
+def edited_and_away_for_a_while():
+    """An increment has a changed file that was under another name just when it was to be read."""
+    top, index = mount + b'/away', scratch + b'/away.index'
+    os.makedirs(top + b'/m')
+    write(b'away/m/edited', b'old')
+    assert start(scratch + b'/away.tar', 'away', '--index', index).wait() == 0
+    write(b'away/m/edited', b'new')
+    for i in range(100):  # more than the backup looks up ahead
+        write(b'away/a%d' % i, b'')
+    put('away/a', b'A')
+    put('away/zz', b'Z')
+    backup = start('-', 'away', '--index', index)
+    head = bytearray(backup.stdout.read(4096))
+    os.rename(top + b'/m/edited', top + b'/m/aside')
+    while b'ZZZZ' not in head[-65536:]:
+        head += backup.stdout.read(65536)
+    os.rename(top + b'/m/aside', top + b'/m/edited')
+    rest, said = backup.communicate()
+    assert backup.returncode == 0 and b'new' in contents_of(head + rest), said
+
+
+def never_listed():
+    """A file is in z whenever a pass lists a, and in a by the time that the pass lists z."""
+    top = mount + b'/hiding'
+    padding = [b'%s%d' % (letter, i) for letter in (b'b', b'n', b'zb') for i in range(50)]  # for the read-ahead
+    for name in [b'a', b'm/halfway', b'z', b'zz/the-end'] + padding:
+        os.makedirs(top + b'/' + name)
+    write(b'hiding/z/f', b'precious')
+
+    def move(source, target):
+        with contextlib.suppress(FileNotFoundError):
+            os.rename(b'%s/%s/f' % (top, source), b'%s/%s/f' % (top, target))
+
+    actions = {b'halfway': lambda: move(b'z', b'a'), b'the-end': lambda: move(b'a', b'z')}
+    with tripwire.relay(os.environ['NODE'], actions) as node:
+        backup = start('-', 'hiding', node=node)
+        archive, said = backup.communicate()
+    assert b'precious' in contents_of(archive) or backup.returncode == 1 and b'/f: was renamed' in said, said
+
+
+def busy_without_renames():
+    """Files that are created, replaced and deleted all the time do not fail a backup."""
+    top = mount + b'/busy'
+    for i in range(60):
+        os.makedirs(b'%s/d%d' % (top, i))
+
+    def create(number):
+        write(b'busy/d%d/new%d' % (number % 60, number), b'')
+        time.sleep(0.1)
+
+    def replace(number):
+        write(b'busy/d1/temporary', b'%d' % number)
+        os.rename(top + b'/d1/temporary', top + b'/d1/state')
+        write(b'busy/d2/short-lived', b'')
+        time.sleep(0.02)
+        os.unlink(top + b'/d2/short-lived')
+
+    with repeating(create, replace):
+        backup = start('-', 'busy')
+        said = backup.communicate()[1]
+    assert backup.returncode == 0 and b'still changing' in said, said
+
+
 for case in (overwritten_in_a_pipe, removed_in_a_pipe, overwritten_in_a_file, renamed_during_the_copy,
-             renamed_all_the_time):
+             renamed_all_the_time, edited_and_away_for_a_while, never_listed, busy_without_renames):
     case()
