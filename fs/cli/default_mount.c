@@ -83,17 +83,11 @@ int default_mount_find(bool only_here, const char *alternative, unsigned timeout
     local_path_free(ret_path);
     mount_identity_free(ret_identity);
     *ret_identity = (struct mount_identity){0};
-    /* Only the directory's name is needed, and that is known even if the cluster is down. */
-    char *directory = getcwd(NULL, 0);
-    int error = local_path_resolve("/", false, ret_path);
-    const struct mount_entry *here =
-        directory != NULL ? mount_table_find(&ret_path->mounts, directory) : NULL;
-    free(directory);
-    if (error == 0 && here != NULL && mount_entry_is_toystore(here)) {
-        ret_path->mount = here;
-        error = local_path_identify(ret_path, timeout_ms, ret_identity);
-        return error < 0 ? refuse_unknown(here->point, error, alternative) : 1;
+    if (local_path_locate_working_directory(ret_path) == 0 && ret_path->mount != NULL) {
+        int error = local_path_identify(ret_path, timeout_ms, ret_identity);
+        return error < 0 ? refuse_unknown(ret_path->mount->point, error, alternative) : 1;
     }
+    ret_path->mount = NULL;
     if (only_here)
         return 0;
     if (trigger_automounts(alternative, timeout_ms) < 0)

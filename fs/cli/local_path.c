@@ -194,6 +194,22 @@ int local_path_resolve(const char *text, bool follow_last, struct local_path *re
     return error;
 }
 
+int local_path_locate_working_directory(struct local_path *ret)
+{
+    struct buf link = {0};
+    *ret = (struct local_path){.resolved = getcwd(NULL, 0)};
+    int name_error = ret->resolved != NULL ? 0 : -errno;
+    if (name_error < 0 && local_read_link("/proc/self/cwd", &link) < 0)
+        return name_error;
+    if (name_error < 0) /* the last name, followed by " (deleted)" */
+        ret->resolved = base_string(buf_slice(&link));
+    buf_free(&link);
+    int error = read_mounts(ret);
+    if (error == 0)
+        find_mount(ret);
+    return error < 0 ? error : name_error;
+}
+
 void local_path_free(struct local_path *path)
 {
     mount_table_free(&path->mounts);

@@ -22,6 +22,10 @@ struct local_path {
  * negative errno; -ETIME if the mount that contains ret->resolved does not answer. The caller frees
  * *ret either way. */
 int local_path_resolve(const char *text, bool follow_last, struct local_path *ret);
+/* Sets *ret to the working directory, as the kernel last knew its name, without a call into any
+ * mount. Returns 0 or a negative errno. After -ENOENT, the directory has lost its name, but
+ * ret->mount is valid. The caller frees *ret either way. */
+int local_path_locate_working_directory(struct local_path *ret);
 void local_path_free(struct local_path *path);
 
 /* All strings are malloc()ed. */

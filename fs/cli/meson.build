@@ -87,6 +87,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'toystore.c',
   'usage.c',
   'watch.c',
+  'working_directory.c',
   )
 cli_objects = [node_lib.extract_objects(node_client_sources), s3_text_lib.extract_objects(s3_policy_source),
                io_lib.extract_objects(temporary_file_source), core_lib.extract_objects(news_source)]

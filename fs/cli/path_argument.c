@@ -170,7 +170,8 @@ static bool check_last_component(struct cli *cli, const struct path_argument *pa
            refuse(cli, path, EXIT_USAGE, "this path ends in . or ..; name the directory itself");
 }
 
-/* A key is relative to the root of the store, but in a mount it looks like a relative path. */
+/* A key is relative to the root of the store, but in a mount it looks like a relative path. This is
+ * the guard for scripts; working_directory.h has the stricter one for a terminal. */
 static bool check_key_is_unambiguous(struct cli *cli, const struct path_argument *path)
 {
     struct path_argument here = {.typed = path->typed};
@@ -237,7 +238,9 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
 
     bool ends_in_slash = ret->typed[0] != '\0' && ret->typed[strlen(ret->typed) - 1] == '/';
     bool removes_tree = role == PATH_REMOVED && cli->recursive;
-    bool is_bare = path_form_of(ret->typed) == PATH_BARE;
+    bool is_typed = cli->client.types_in_mount;
+    bool is_key = path_form_of(ret->typed) == PATH_BARE ||
+                  (is_typed && strncmp(ret->typed, "//", 2) == 0); /* see client_quote_key() */
     ret->must_be_directory = (role == PATH_REMOVED || role == PATH_COPIED) && ends_in_slash;
     if (role == PATH_COPIED && ret->typed[0] == '\0')
         return refuse(cli, ret, EXIT_USAGE, "the source is empty; the key of the whole store is /");
@@ -248,10 +251,11 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
     if (role == PATH_FILE && ends_in_slash)
         return refuse(cli, ret, EXIT_USAGE, "%s needs a file, but this path ends in a slash",
                       command->name);
-    bool valid = is_bare ? take_key(cli, ret, ret->typed) : take_local(cli, role, ret);
+    bool valid = is_key ? take_key(cli, ret, ret->typed) : take_local(cli, role, ret);
     if (!valid || !take_snapshot(cli, command, ret))
         return false;
-    if (removes_tree && is_bare && ret->key[0] != '\0' && !check_key_is_unambiguous(cli, ret))
+    if (removes_tree && is_key && !is_typed && ret->key[0] != '\0' &&
+        !check_key_is_unambiguous(cli, ret))
         return false;
     if (option != NULL)
         *option = ret->key;
@@ -371,7 +375,7 @@ static bool check_first(struct cli *cli, const struct path_argument *path)
     return refuse(cli, path, EXIT_USAGE,
                   "this is a local path outside any toystore mount, and the store has no \"%s\"; "
                   "if you mean the key, write %s",
-                  quote_escaped(slice_str(path->first)), quote_shell_operand(slice_str(path->key)));
+                  quote_escaped(slice_str(path->first)), client_quote_key(&cli->client, path->key));
 }
 
 static bool check_directory(struct cli *cli, const struct path_argument *path)

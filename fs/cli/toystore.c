@@ -5,6 +5,7 @@
 #include "cli/snapshot_time.h"
 #include "client/waiting.h"
 #include "cli/path_argument.h"
+#include "cli/working_directory.h"
 #include "secret/guard.h"
 
 #include <stdio.h>
@@ -100,7 +101,22 @@ static int connect_to_node(struct cli *cli, const struct command *command,
                                : explain_no_connection(cli, command, path, *guard != NULL, error);
 }
 
-static int run_connected(struct cli *cli, const struct command *command, struct path_argument *path,
+/* Runs the command, and suggests ./NAME if it has not found a bare name. */
+static int run_and_suggest(struct cli *cli, const struct command *command,
+                           const struct working_directory *here, const struct path_argument *path,
+                           const struct path_argument *target)
+{
+    uint64_t at_us = remote_at_us(cli->client.remote);
+    if (command->run == run_mirror) /* which does not return after a failure */
+        working_directory_suggest(cli, here, command, path, target, at_us);
+    int status = command->run(cli);
+    if (status == EXIT_NO)
+        working_directory_suggest(cli, here, command, path, target, at_us);
+    return status;
+}
+
+static int run_connected(struct cli *cli, const struct command *command,
+                         struct working_directory *here, struct path_argument *path,
                          struct path_argument *target)
 {
     struct guard *guard = NULL;
@@ -111,16 +127,19 @@ static int run_connected(struct cli *cli, const struct command *command, struct 
     }
     if (cli->strict)
         remote_be_strict(cli->client.remote);
-    bool checked = path_argument_check_cluster(cli, path) &&
-                   path_argument_check_cluster(cli, target) &&
-                   path_argument_check_store(cli, target) &&
-                   (cli->client.at == NULL || snapshot_switch_to(cli, cli->client.at)) &&
-                   path_argument_check_store(cli, path);
+    bool checked =
+        path_argument_check_cluster(cli, path) && path_argument_check_cluster(cli, target);
+    if (checked)
+        working_directory_compare_cluster(cli, here, path, target);
+    checked = checked && working_directory_check_names(cli, here, command, path, target) &&
+              path_argument_check_store(cli, target) &&
+              (cli->client.at == NULL || snapshot_switch_to(cli, cli->client.at)) &&
+              path_argument_check_store(cli, path);
     struct command_leftovers *leftovers = command_leftovers_begin(cli->client.remote);
     if (checked && cli->client.at == NULL && (command->run == run_check || command->run == run_repair))
         command_leftovers_sweep(leftovers,
                                 cli->client.remote); /* or deleted files would count as damage */
-    status = checked ? command->run(cli) : cli->client.exit_status;
+    status = checked ? run_and_suggest(cli, command, here, path, target) : cli->client.exit_status;
     command_leftovers_end(leftovers);
     remote_close(cli->client.remote);
     guard_free(guard);
@@ -137,7 +156,9 @@ static bool needs_secret_of_mount(const struct cli *cli, const struct command *c
 static int run(struct cli *cli, const struct command *command)
 {
     struct path_argument path, target = {0};
+    struct working_directory here;
     int status;
+    working_directory_find(cli, &here);
     bool is_resolved = path_argument_resolve(cli, command, &path) &&
                        path_argument_resolve_target(cli, command, &path, &target);
     cli->client.command = cli->argv[0];
@@ -151,7 +172,8 @@ static int run(struct cli *cli, const struct command *command)
     else if (command_is_offline(cli, command) && !path_argument_needs_node(&path))
         status = command->run(cli);
     else
-        status = run_connected(cli, command, &path, &target);
+        status = run_connected(cli, command, &here, &path, &target);
+    working_directory_free(&here);
     path_argument_free(&path);
     path_argument_free(&target);
     return status;

@@ -3,6 +3,7 @@
 
 #include "fs/core/store/report_decode.h"
 
+#include <dirent.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,30 @@ static char last_complaint[400];
 const char *client_last_complaint(void)
 {
     return quote_text(last_complaint); /* it may end inside a character */
+}
+
+/* Lists the local root instead of calling lstat(), which would block on a stalled mount point. */
+static bool local_root_lacks(struct slice name)
+{
+    DIR *root = opendir("/");
+    bool lacks = root != NULL;
+    for (const struct dirent *entry; lacks && (entry = readdir(root)) != NULL;)
+        lacks = !slice_equal(name, slice_str(entry->d_name));
+    if (root != NULL)
+        closedir(root);
+    return lacks;
+}
+
+const char *client_quote_key(const struct store_client *client, const char *key)
+{
+    if (!client->types_in_mount && key[0] != '\0')
+        return quote_shell_operand(slice_str(key));
+    /* With one slash, a key such as tmp/a would be a local path. */
+    bool is_plain = local_root_lacks(slice_of(key, strcspn(key, "/")));
+    char *text = base_format("%s%s", is_plain ? "/" : "//", key);
+    const char *quoted = quote_shell(text);
+    free(text);
+    return quoted;
 }
 
 void client_say(const char *format, ...)

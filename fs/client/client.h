@@ -23,6 +23,9 @@ struct store_client {
     const char *command;
     const char *subject; /* the first operand, or else the command */
     const char *at;      /* the snapshot as the user has named it, or NULL */
+    /* The output goes to a terminal, and the working directory is in a mount. A command that
+     * changes a key may then refuse a bare name, and //NAME is always a key. */
+    bool types_in_mount;
 };
 
 /* Connects to client->node. If that is client_default_node and does not answer, tries this
@@ -37,6 +40,11 @@ static inline struct toystore_bytes client_key(const char *text)
 {
     return (struct toystore_bytes){text, strlen(text)};
 }
+
+/* Returns `key` as an operand for a suggested command, spelled so that the command accepts it in
+ * this working directory. It must follow all options. The result lasts like that of quote_shell().
+ */
+const char *client_quote_key(const struct store_client *client, const char *key);
 
 /* Prints "toystore: " and the message to standard error, as one line whatever the arguments hold.
  * Pass names through quote_name() or quote_shell(). */

@@ -5,6 +5,7 @@ endforeach
 
 cli_tests = [
   'bad_options',
+  'bare_names',
   'before_cluster',
   'client_machine',
   'command_line',
