@@ -159,17 +159,26 @@ static void need_settings_member(struct exporter *exporter)
     exporter->has_settings_member = true;
 }
 
-/* Returns true if this archive has the file at the key's path exactly as it was when the key was
- * read, so that the data of the newest version need not be in it twice. */
-static bool has_shown_file(struct exporter *exporter, const struct saved_key *saved,
-                           struct toystore_op file_version)
+/* Returns the row of the file at the key's path, if this archive has that file and it is a copy of
+ * a version. Otherwise returns NULL. */
+static const struct row *find_copied_file(struct exporter *exporter, const struct saved_key *saved)
 {
-    struct bucket *bucket = &exporter->bucket;
-    char *path = path_join(bucket->path, saved->key);
+    char *path = path_join(exporter->bucket.path, saved->key);
     const struct row *file = row_cursor_seek(&exporter->files, path);
     free(path);
-    if (!saved->is_shown || file == NULL || !file->is_known || !file->is_copied ||
-        !S_ISREG(file->known.mode) || file->known.links != 1 ||
+    return saved_key_current(saved) < saved->count && file != NULL && file->is_known &&
+                   file->is_copied && S_ISREG(file->known.mode)
+               ? file
+               : NULL;
+}
+
+/* Returns true if the archive's `file` is exactly as it was when the key was read, so that the data
+ * of the newest version need not be in the archive twice. The member of a hard link has no data. */
+static bool has_newest_data(struct exporter *exporter, const struct saved_key *saved,
+                            const struct row *file, struct toystore_op file_version)
+{
+    struct bucket *bucket = &exporter->bucket;
+    if (!saved->is_shown || file == NULL || file->known.links != 1 ||
         saved->versions[0].data == SAVED_UNREADABLE)
         return false;
     vfs_stat(vfs_of(bucket->node), (struct vfs_path){.at = bucket->node, .text = saved->key},
@@ -265,10 +274,10 @@ static void drop_set_back_null(struct exporter *exporter, struct saved_key *save
             (saved->count - at) * sizeof *saved->versions);
 }
 
-/* Decides which versions need their data archived. Returns true if the key must be archived. */
+/* Decides which versions need their data archived. Returns true if a version has changed. */
 static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool has_file)
 {
-    bool has_changed = has_file;
+    bool has_changed = false;
     for (size_t i = 0; i < saved->count; i++) {
         struct saved_version *version = &saved->versions[i];
         struct stamp stamp = stamp_of_version(saved, i);
@@ -326,8 +335,11 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
         return;
     }
     drop_set_back_null(exporter, &saved);
-    if (plan_key(exporter, &saved,
-                 trusts_files && has_shown_file(exporter, &saved, file_version))) {
+    const struct row *file = find_copied_file(exporter, &saved);
+    bool has_changed = plan_key(
+        exporter, &saved, trusts_files && has_newest_data(exporter, &saved, file, file_version));
+    /* A restore replaces the file, and needs the key to make the new one its current version. */
+    if (has_changed || file != NULL) {
         uint64_t number = hash64_seeded(slice_str(key), hash64(slice_str(bucket->path)));
         struct buf contents = {0};
         need_settings_member(exporter);

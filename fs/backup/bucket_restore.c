@@ -178,7 +178,8 @@ static void close_key(struct bucket_restore *restore)
     key_import_store(&restore->key);
     pass_over(restore, 0);
     char *path = path_join(restore->current.path, saved->key);
-    bool has_file = is_in_file(saved) && !extraction_has_failed(restore->extraction, path);
+    bool has_file = saved_key_current(saved) < saved->count &&
+                    !extraction_has_failed(restore->extraction, path);
     free(path);
     if (is_in_file(saved) && key_import_needs(&restore->key, 0) &&
         !(has_file && key_import_from_file(&restore->key)))

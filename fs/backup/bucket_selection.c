@@ -144,12 +144,16 @@ static void prepare_key(struct replay *replay, struct bucket_member *member)
 {
     struct saved_key *saved = &member->saved;
     char *path = path_join(member->path, saved->key);
+    size_t archive = selection_archive_of(replay->selection, path);
     keep_last_state(replay, member);
-    if (saved->count > 0 && saved->versions[0].data == SAVED_IN_FILE &&
-        !selection_takes(replay->selection, path, replay->file)) {
+    if (saved->count > 0 && saved->versions[0].data == SAVED_IN_FILE && archive != replay->file) {
         if (!path_map_has(&replay->late, path))
             postpone_newest(replay, path, member);
         saved->versions[0].data = SAVED_ELSEWHERE;
+    }
+    if (archive > replay->file) { /* the restored file is not the one that this member describes */
+        saved->is_shown = false;
+        saved->returned_ns = 0;
     }
     free(path);
 }

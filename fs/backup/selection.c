@@ -50,11 +50,12 @@ void selection_free(struct selection *selection)
     bucket_selection_free(&selection->buckets);
 }
 
-bool selection_takes(struct selection *selection, const char *path, size_t file)
+size_t selection_archive_of(struct selection *selection, const char *path)
 {
     struct choice choice;
-    return path_map_read(&selection->chosen, slice_str(path), &choice, sizeof choice) &&
-           choice.file == file;
+    return path_map_read(&selection->chosen, slice_str(path), &choice, sizeof choice)
+               ? choice.file
+               : selection->file_count;
 }
 
 /* ---- choosing ---- */

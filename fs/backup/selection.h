@@ -29,8 +29,9 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
  * false if an archive is broken. Other failures are counted in `extraction`. */
 bool selection_extract(struct selection *selection, struct extraction *extraction,
                        enum verification verification);
-/* Returns true if a partial restore is to extract `path` from archive number `file`. */
-bool selection_takes(struct selection *selection, const char *path, size_t file);
+/* Returns the number of the archive from which a partial restore is to extract `path`, or
+ * selection->file_count if there is none. */
+size_t selection_archive_of(struct selection *selection, const char *path);
 void selection_free(struct selection *selection);
 
 #endif

@@ -230,18 +230,28 @@ static int read_attributes(struct bucket *bucket, struct saved_key *saved,
     return bucket->reads_data ? bucket_verify_version(bucket, saved->key, version) : 0;
 }
 
+/* Notes of which version, if any, the visible file is a copy. */
 static int read_shown(struct bucket *bucket, const struct version_history *history,
                       struct saved_key *saved)
 {
-    if (saved->count == 0 || op_none(&history->file_version) ||
-        !op_equal(&history->versions[0].identity, &saved->versions[0].version.identity))
+    const struct saved_version *copied = saved->versions, *end = copied + saved->count;
+    while (copied < end && !op_equal(&copied->version.identity, &history->file_identity))
+        copied++;
+    if (copied == end || op_none(&history->file_identity))
         return 0;
     vfs_stat(vfs_of(bucket->node), (struct vfs_path){.at = bucket->node, .text = saved->key},
              reply_store, bucket_next_call(bucket));
     int error = bucket_wait(bucket);
-    saved->is_shown = error == 0 && op_equal(&bucket->call.version, &history->file_version);
-    saved->shown_mtime_ns = saved->is_shown ? saved_time_ns(bucket->call.attr.st_mtim) : 0;
-    return error == -ENOENT || error == -ENOTDIR ? 0 : error;
+    if (error < 0)
+        return error == -ENOENT || error == -ENOTDIR ? 0 : error;
+    int64_t mtime_ns = saved_time_ns(bucket->call.attr.st_mtim);
+    if (copied == saved->versions && op_equal(&bucket->call.version, &history->file_version)) {
+        saved->is_shown = true;
+        saved->shown_mtime_ns = mtime_ns;
+    } else if (copied > saved->versions && copied->mtime_ns == mtime_ns) {
+        saved->returned_ns = copied->version.created_ns;
+    }
+    return 0;
 }
 
 int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,

@@ -4,7 +4,7 @@
 #include "vfs/trusted_clock.h"
 #include "vfs/vfs_snapshots.h"
 
-enum { NS_PER_S = 1000000000 };
+enum { NS_PER_S = 1000000000, TIE_ATTEMPTS_MAX = 5 };
 
 static struct slice id_bytes(const struct version_id *id)
 {
@@ -272,12 +272,14 @@ static bool find_shown_file(struct key_import *key,
 {
     struct bucket *bucket = &key->import->bucket;
     const struct saved_key *wanted = key->wanted;
+    const struct saved_version *current = &wanted->versions[saved_key_current(wanted)];
     const struct stat *attr = &bucket->call.attr;
     look(vfs_of(bucket->node), (struct vfs_path){.at = bucket->node, .text = wanted->key},
          reply_store, bucket_next_call(bucket));
     return bucket_wait(bucket) == 0 && S_ISREG(attr->st_mode) &&
-           (uint64_t)attr->st_size == wanted->versions[0].version.size &&
-           saved_time_ns(attr->st_mtim) == wanted->shown_mtime_ns;
+           (uint64_t)attr->st_size == current->version.size &&
+           saved_time_ns(attr->st_mtim) ==
+               (wanted->is_shown ? wanted->shown_mtime_ns : current->mtime_ns);
 }
 
 bool key_import_from_file(struct key_import *key)
@@ -383,17 +385,30 @@ bool key_import_tie(struct key_import *key)
 {
     const struct saved_key *wanted = key->wanted;
     struct bucket *bucket = &key->import->bucket;
-    if (!wanted->is_shown || !has_version(key, 0))
+    size_t at = saved_key_current(wanted);
+    if (at == wanted->count || !has_version(key, at))
         return true;
     if (!wanted_is_newest(key))
         return false;
-    if (!find_shown_file(key, vfs_stat))
-        return true;
-    const struct version_id *id = &wanted->versions[0].version.id;
-    struct toystore_op file_version = bucket->call.version;
-    versions_tie(bucket->node, wanted->key, id, file_version, reply_store,
-                 bucket_next_call(bucket));
-    if (bucket_wait(bucket) < 0 && bucket->call.error != -ECANCELED)
-        import_fail(key->import, wanted->key, id, bucket->call.why);
+    const struct version_id *id = &wanted->versions[at].version.id;
+    int error = -ECANCELED;
+    /* A file also gets a new version without a write, as when it has just lost another name. */
+    for (unsigned attempts = 0; error == -ECANCELED && attempts < TIE_ATTEMPTS_MAX; attempts++) {
+        if (!find_shown_file(key, vfs_stat)) {
+            error = bucket->call.error == -ENOENT || bucket->call.error == -ENOTDIR
+                        ? 0
+                        : bucket->call.error;
+            break;
+        }
+        struct toystore_op file_version = bucket->call.version;
+        versions_tie(bucket->node, wanted->key, id, file_version, reply_store,
+                     bucket_next_call(bucket));
+        error = bucket_wait(bucket);
+    }
+    if (error < 0)
+        import_fail(key->import, wanted->key, id,
+                    error == -ECANCELED ? "is not the current version, because its file keeps "
+                                          "changing; stop the writer, and repeat the command"
+                                        : bucket->call.why);
     return true;
 }

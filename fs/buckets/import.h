@@ -71,8 +71,9 @@ void key_import_discard(struct key_import *key);
 void key_import_complete(struct key_import *key);
 /* Deletes key->own.versions[at] from the target S3 bucket, unless an object lock protects it. */
 void key_import_remove(struct key_import *key, size_t at);
-/* Marks the file at an S3 object's path as its newest version, if it is so in the source bucket.
- * The file must come from that source. Returns false if the target has a newer version. */
+/* Marks the file at an S3 object's path as a copy of the version that it is in the source
+ * bucket, if any. The file must come from that source. Returns false if the target has a newer
+ * version. */
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);
 

@@ -1,5 +1,6 @@
 /* Encodes, decodes and compares the versions of a key; see saved_key.h. A key is a sequence of
- * MessagePack scalars, in the order of the structs' fields. */
+ * MessagePack scalars, in the order of the structs' fields. `returned_ns` takes the
+ * place of `shown_mtime_ns` unless `is_shown`; releases up to 0.4.0 ignore it there. */
 #include "buckets/saved_key.h"
 
 #include "base/hash.h"
@@ -32,6 +33,18 @@ void saved_key_free(struct saved_key *saved)
 {
     arena_free(&saved->arena);
     *saved = (struct saved_key){0};
+}
+
+size_t saved_key_current(const struct saved_key *saved)
+{
+    if (saved->is_shown)
+        return 0;
+    for (size_t at = 0; saved->returned_ns != 0 && at < saved->count; at++) {
+        const struct object_version *version = &saved->versions[at].version;
+        if (version->created_ns == saved->returned_ns && !version->is_marker)
+            return at;
+    }
+    return saved->count;
 }
 
 /* ---- comparing ---- */
@@ -74,7 +87,7 @@ uint64_t saved_version_digest(const struct saved_version *version)
 
 uint64_t saved_key_digest(const struct saved_key *saved)
 {
-    uint64_t digest = saved->is_shown;
+    uint64_t digest = saved->is_shown + (uint64_t)saved->returned_ns;
     for (size_t i = 0; i < saved->count; i++)
         digest += saved_version_digest(&saved->versions[i]);
     return hash64_seeded(slice_str(saved->key), digest);
@@ -86,7 +99,7 @@ void saved_key_encode(const struct saved_key *saved, struct buf *out)
 {
     pack_bytes(out, slice_str(saved->key));
     pack_u64(out, saved->is_shown);
-    pack_i64(out, saved->shown_mtime_ns);
+    pack_i64(out, saved->is_shown ? saved->shown_mtime_ns : saved->returned_ns);
     pack_u64(out, saved->count);
     for (size_t i = 0; i < saved->count; i++) {
         const struct saved_version *version = &saved->versions[i];
@@ -164,7 +177,7 @@ bool saved_key_decode(struct cursor *cursor, struct saved_key *ret)
     *ret = (struct saved_key){0};
     ret->key = take_string(cursor, KEY_SIZE_MAX, &ret->arena);
     ret->is_shown = take_number(cursor, 1);
-    ret->shown_mtime_ns = take_time(cursor);
+    *(ret->is_shown ? &ret->shown_mtime_ns : &ret->returned_ns) = take_time(cursor);
     size_t count = take_count(cursor, VERSIONS_MAX, VERSION_ID_SIZE);
     ret->versions = arena_alloc(&ret->arena, (count + 1) * sizeof *ret->versions);
     for (; ret->count < count && !cursor->bad; ret->count++) {

@@ -35,6 +35,9 @@ struct saved_key {
     size_t count;
     bool is_shown;          /* the visible file is a copy of the newest version */
     int64_t shown_mtime_ns; /* of that file */
+    /* If not 0, the visible file is instead a copy of the older version that was created at this
+     * time, and has its mtime: a mount has moved or linked that version's file back to the key. */
+    int64_t returned_ns;
     struct arena arena;
 };
 
@@ -42,6 +45,8 @@ void saved_key_encode(const struct saved_key *saved, struct buf *out);
 /* Decodes a key and its versions; false if malformed. The caller frees *ret in either case. */
 bool saved_key_decode(struct cursor *cursor, struct saved_key *ret);
 void saved_key_free(struct saved_key *saved);
+/* Returns the index of the version of which the visible file is a copy, or saved->count. */
+size_t saved_key_current(const struct saved_key *saved);
 /* Adds the versions to `ret`, which maps the bytes of an ID to its struct saved_version. */
 void saved_key_index(const struct saved_key *saved, struct map *ret);
 

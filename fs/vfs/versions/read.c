@@ -28,6 +28,7 @@ static void stored_on_read(struct key_state *state, int error)
         version_history_of_list(&state->list, &state->file, history);
     if (history->count > 0 && op_equal(&history->versions[0].identity, &state->file.identity))
         history->file_version = state->file.version;
+    history->file_identity = state->file.identity;
     vfs_finish(&state->call, error);
 }
 

@@ -1,4 +1,4 @@
-/* versions_tie(): makes an existing visible file count as the copy of the newest stored version.
+/* versions_tie(): makes an existing visible file count as the copy of a stored version.
  * The list does not change. The file gets the stamp, and then its entry gets the twin number, so
  * that the two count once against quotas (rules/annex.h). */
 #include "vfs/versions/key_state.h"
@@ -42,19 +42,18 @@ static void tie_on_read(struct key_state *state, int error)
 {
     struct tie *tie = container_of(state, struct tie, state);
     struct vfs_call *call = &state->call;
-    const struct list_entry *newest = error < 0 ? NULL : version_list_stored(&state->list, NULL);
-    if (newest == NULL || newest->version.is_marker ||
-        !version_id_equal(&newest->version.id, &tie->id) || state->file.kind != VISIBLE_FILE ||
-        state->file.size != newest->version.size ||
+    const struct list_entry *entry = error < 0 ? NULL : version_list_stored(&state->list, &tie->id);
+    if (entry == NULL || entry->version.is_marker || state->file.kind != VISIBLE_FILE ||
+        state->file.size != entry->version.size ||
         !op_equal(&state->file.version, &tie->if_version)) {
         vfs_finish(call, error < 0 ? error : -ECANCELED);
         return;
     }
-    tie->identity = newest->version.identity;
+    tie->identity = entry->version.identity;
     if (op_equal(&state->file.identity, &tie->identity))
         key_state_twin(state, &tie->identity, tie_on_twinned);
     else
-        key_state_stamp(state, &newest->version, tie_on_stamped);
+        key_state_stamp(state, &entry->version, tie_on_stamped);
 }
 
 static void tie_start(struct vfs_call *call)

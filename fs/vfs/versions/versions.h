@@ -84,6 +84,8 @@ struct version_history {
     bool is_untidy; /* a change is under way, or was interrupted */
     /* If it `is_stored`: a null version that the visible file hides. The next change drops it. */
     struct object_version hidden;
+    /* Only from versions_read_stored(): the identity in the visible file's stamp, or none. */
+    struct toystore_op file_identity;
     struct arena arena;
 };
 
@@ -231,9 +233,10 @@ struct versions_change {
 void versions_change(struct vfs_node *bucket, const char *key, const struct versions_change *change,
                      struct object_version *ret, vfs_done_fn *done, void *arg);
 
-/* Marks the file at `key` as a copy of the S3 object's newest stored version, `id`, and keeps its
- * FILEID and mtime. The caller guarantees that the contents are equal while the file has
- * `if_version`. -ECANCELED: the file has another version, or `id` is not the newest. */
+/* Marks the file at `key` as a copy of the S3 object's stored version `id`, which S3 then shows as
+ * the current one. The file keeps its FILEID and mtime. The caller guarantees that the contents are
+ * equal while the file has `if_version`. -ECANCELED: the file has another version, or `id` is gone.
+ */
 void versions_tie(struct vfs_node *bucket, const char *key, const struct version_id *id,
                   struct toystore_op if_version, vfs_done_fn *done, void *arg);
 
