@@ -21,6 +21,7 @@ struct cli {
     bool release;     /* a snapshot */
     bool forget;      /* history: takes it out of all moments */
     bool acknowledge; /* history and losses --acknowledge */
+    bool missing;     /* undelete --missing */
     bool no_follow;   /* put and get */
     bool recursive;   /* rm -r and cp -r */
     bool no_snapshot; /* rm -r */
@@ -57,6 +58,7 @@ struct cli {
     struct change_options change;
     int argc; /* the command and its operands; a path is a normalized key, "" for the root */
     char **argv;
+    const char *typed_operand; /* argv[1] as the user has spelled it, or NULL */
 };
 
 /* The commands; the exit status. value.c: */

@@ -153,6 +153,7 @@ static bool parse_options(struct cli *cli, int argc, char **argv, bool given[CLI
     cli->change.wait = given[CLI_OPTION_WAIT];
     cli->argc = argc - optind;
     cli->argv = argv + optind;
+    cli->typed_operand = cli->argc > 1 ? cli->argv[1] : NULL;
     return true;
 }
 

@@ -58,6 +58,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/top_rates.c',
   'cmd/trees.c',
   'cmd/undelete.c',
+  'cmd/undelete_bucket.c',
   'cmd/upgrade.c',
   'cmd/upgrade_print.c',
   'cmd/value.c',

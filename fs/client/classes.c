@@ -201,3 +201,17 @@ int class_change(struct store_client *client, const char *path, const uint8_t *s
     directory_free(&directory);
     return status;
 }
+
+int class_set(struct store_client *client, const struct class_item *wanted)
+{
+    char *path = base_string(wanted->path);
+    struct directory directory = {.file = wanted->file};
+    struct class_edit edit = {.path = path, .directory = &directory};
+    buf_append(&directory.prefix, wanted->prefix.data, wanted->prefix.size);
+    memcpy(edit.settings, wanted->settings, CLASS_SETTINGS);
+    struct logged_change logged = describe_edit(&edit);
+    setting_update_logged(client, &logged, CLASS_LIST_KEY, edit_list, &edit);
+    buf_free(&directory.prefix);
+    free(path);
+    return client->exit_status;
+}

@@ -229,3 +229,15 @@ int quota_change(struct store_client *client, const char *path, uint64_t bytes, 
     directory_free(&directory);
     return client->exit_status;
 }
+
+int quota_set(struct store_client *client, const struct quota_item *wanted)
+{
+    char *path = base_string(wanted->path);
+    struct directory directory = {.file = wanted->file};
+    struct logged_change logged = describe_quota(path, wanted->bytes, wanted->files);
+    struct quota_edit edit = {.path = path, .directory = &directory, .wanted = wanted};
+    if (setting_update_logged(client, &logged, KEY_QUOTAS, edit_list, &edit))
+        await_first_count(client, &edit);
+    free(path);
+    return client->exit_status;
+}

@@ -29,5 +29,8 @@ bool quotas_each(struct store_client *client,
 bool cluster_has_quotas(struct store_client *client);
 /* Sets the directory's quota, or with 0 `bytes` removes it. Returns an exit status. */
 int quota_change(struct store_client *client, const char *path, uint64_t bytes, uint64_t files);
+/* Sets the quota of the directory that `wanted` identifies, whatever its path is now, and starts
+ * counting its usage. Returns an exit status. */
+int quota_set(struct store_client *client, const struct quota_item *wanted);
 
 #endif

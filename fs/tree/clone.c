@@ -17,6 +17,14 @@ static void report(struct clone *clone, const char *path, mode_t kind, const str
         clone->is_ended_early = true;
 }
 
+/* A clone that has ended early no longer knows what it leaves out, but it still creates names. */
+static void report_entry(const struct clone *clone, const struct clone_entry *entry)
+{
+    if (clone->options.merging != NULL &&
+        (!clone->is_ended_early || entry->outcome != CLONE_LEFT_OUT))
+        clone->options.merging->on_entry(clone->options.arg, entry);
+}
+
 /* ---- tasks ---- */
 
 /* Queues a task to run. Directories go to the front, because other tasks wait for them. */
@@ -48,18 +56,19 @@ static struct task *task_new(struct clone *clone, const struct walk_step *step)
     return task;
 }
 
-/* Drops a reference to the task. After the last, an open directory is queued to get its attributes,
+/* Drops a reference to the task. After the last, a new directory is queued to get its attributes,
  * and any other task is freed. */
 static void task_release(struct task *task)
 {
     while (task != NULL && --task->holds == 0) {
         struct task *parent = task->parent;
-        if (task->state == TASK_OPEN) {
+        if (task->state == TASK_OPEN && task->outcome != CLONE_KEPT) {
             task->state = TASK_COMPLETE;
             task->holds = 1;
             make_ready(task);
             return;
         }
+        reply_clear(&task->inspected);
         vfs_node_unref(task->source);
         vfs_node_unref(task->target);
         free(task);
@@ -70,14 +79,18 @@ static void task_release(struct task *task)
 static void task_finish(struct task *task, bool has_succeeded)
 {
     struct list *link;
-    if (task->state == TASK_NEW)
+    if (task->state == TASK_NEW) {
         task->clone->unfinished--;
+        report_entry(task->clone, &(struct clone_entry){.outcome = task->outcome,
+                                                        .path = task->path,
+                                                        .kind = task->kind,
+                                                        .directory = task_target(task).at,
+                                                        .node = task->target});
+    }
     if (task->state == TASK_NEW && S_ISDIR(task->kind))
-        task->state = has_succeeded ? TASK_OPEN : TASK_FAILED;
+        task->state = has_succeeded && task->target != NULL ? TASK_OPEN : TASK_FAILED;
     while ((link = list_pop_front(&task->waiting)) != NULL)
         make_ready(container_of(link, struct task, link));
-    if (task->state != TASK_OPEN)
-        reply_clear(&task->inspected);
     task_release(task);
 }
 
@@ -86,8 +99,8 @@ static void leave_slot(struct task *task)
     struct clone *clone = task->clone;
     vfs_close(task->inspected.file);
     task->inspected.file = NULL;
-    free(task->link_path);
-    task->link_path = NULL;
+    vfs_node_unref(task->first_copy);
+    task->first_copy = NULL;
     clone->slots[task->slot] = NULL;
     clone->running--;
 }
@@ -98,7 +111,7 @@ void task_end(struct task *task, const struct reply *failure)
     struct task *next_name = task->next_name;
     if (failure != NULL)
         report(clone, task->path, task->kind, failure);
-    else if (task->state == TASK_NEW)
+    else if (task->state == TASK_NEW && !task->was_there)
         clone->options.totals->names++;
     leave_slot(task);
     task_finish(task, failure == NULL);
@@ -136,17 +149,25 @@ static void enter_directory(struct clone *clone, const struct walk_step *step)
 static void take_step(struct clone *clone, const struct walk_step *step)
 {
     const struct task *parent = step->parent_data;
-    if (step->failure != NULL)
-        report(clone, step->path, step->entry->attr.st_mode & S_IFMT, step->failure);
+    bool merges = clone->options.merging != NULL;
+    mode_t kind = step->event != WALK_END ? step->entry->attr.st_mode & S_IFMT : 0;
+    /* An unreadable file is no loss if the target has its name; its task finds that out. */
+    bool is_file = step->event == WALK_FILE ||
+                   (step->event == WALK_UNREADABLE && merges && parent != NULL && !S_ISDIR(kind));
+    if (step->failure != NULL && !is_file) {
+        report(clone, step->path, kind, step->failure);
+        report_entry(clone, &(struct clone_entry){
+                                .outcome = CLONE_UNLISTED, .path = step->path, .kind = kind});
+    }
     if (step->event == WALK_END)
         clone->walk = CLONE_HAS_WALKED;
     else if (step->event == WALK_LEAVE)
         task_release(*step->data);
     else if (step->event == WALK_ENTER)
         enter_directory(clone, step);
-    else if (step->event == WALK_FILE && parent != NULL && parent->state == TASK_FAILED)
+    else if (is_file && !merges && parent != NULL && parent->state == TASK_FAILED)
         walker_skip(clone->walker);
-    else if (step->event == WALK_FILE)
+    else if (is_file)
         task_new(clone, step);
 }
 

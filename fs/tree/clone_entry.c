@@ -3,15 +3,18 @@
  *   a directory      is made; when its entries are done, it gets its attributes
  *   a further name   is linked to the first copy of its file
  *   a regular file   is created, written or copied extent by extent, noted, and committed
- *   any other kind   is made, after its target has been read if it is a symbolic link */
+ *   any other kind   is made, after its target has been read if it is a symbolic link
+ *
+ * In a merging clone, a task looks its name up in the target first if its directory was there
+ * before, and otherwise only after the creation has met that name. */
 #include "tree/clone_priv.h"
 
 #include "base/sorter.h"
 #include "tree/journal.h"
-#include "tree/paths.h"
 #include "vfs/vfs_cleanup.h"
 #include "vfs/vfs_extents.h"
 #include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_handle.h"
 #include "vfs/vfs_install.h"
 
 #include <stdio.h>
@@ -20,8 +23,6 @@
 
 /* Few large files are copied at once: each has up to 64 requests, or unshared data, in flight. */
 enum { LARGE_FILE_SIZE = 1 << 20, LARGE_FILES_MAX = 4 };
-
-static const struct vfs_result interrupted = {.error = -EINTR, .why = "interrupted"};
 
 struct vfs_attributes clone_attributes(const struct reply *inspected)
 {
@@ -45,7 +46,7 @@ static struct vfs_path source_of(const struct task *task)
                                   : task->clone->options.from;
 }
 
-static struct vfs_path target_of(const struct task *task)
+struct vfs_path task_target(const struct task *task)
 {
     return task->parent != NULL ? (struct vfs_path){task->parent->target, name_of(task), 0}
                                 : task->clone->options.to;
@@ -63,21 +64,37 @@ static void release_large_file(struct task *task)
     waitq_wake(&clone->large_waiters, 0);
 }
 
-static void fail_with(struct task *task, const struct reply *failure)
+/* Discards the file that the task was writing, if any. */
+static void discard_file(struct task *task)
 {
     vfs_close(task->file);
     task->file = NULL;
     release_large_file(task);
+    if (task->outcome == CLONE_LEFT_OUT)
+        task->clone->options.totals->bytes -= task->offset;
+    task->offset = 0;
+}
+
+static void fail_with(struct task *task, const struct reply *failure)
+{
+    discard_file(task);
     task_end(task, failure);
 }
 
-/* If `result` is an error or has skipped an extended attribute, fails the task and returns true. */
-static bool has_failed(struct task *task, const struct vfs_result *result)
+static vfs_done_fn task_on_conflict_read;
+
+bool task_has_failed(struct task *task, const struct vfs_result *result)
 {
     struct reply failure = {0};
     char why[400];
     if (result->error == 0 && result->xattr_skipped == NULL)
         return false;
+    if (result->error == -EEXIST && task->clone->options.merging != NULL && !task->was_there) {
+        task->was_there = true;
+        discard_file(task);
+        vfs_stat(task->clone->target, task_target(task), task_on_conflict_read, task);
+        return true;
+    }
     if (result->error == 0)
         snprintf(why, sizeof why, "cannot set its extended attribute %.255s: %s",
                  result->xattr_skipped, strerror(-result->xattr_error));
@@ -89,9 +106,15 @@ static bool has_failed(struct task *task, const struct vfs_result *result)
     return true;
 }
 
-static void task_on_done(void *arg, const struct vfs_result *result)
+bool task_is_interrupted(struct task *task)
 {
-    if (!has_failed(arg, result))
+    return task->clone->is_ended_early &&
+           task_has_failed(task, &(struct vfs_result){.error = -EINTR, .why = "interrupted"});
+}
+
+void task_on_done(void *arg, const struct vfs_result *result)
+{
+    if (!task_has_failed(arg, result))
         task_end(arg, NULL);
 }
 
@@ -103,7 +126,7 @@ static bool links_have_failed(struct task *task)
     if (scratch->error == 0)
         return false;
     scratch_explain(scratch, why, sizeof why);
-    return has_failed(task, &(struct vfs_result){.error = -ENOSPC, .why = why});
+    return task_has_failed(task, &(struct vfs_result){.error = -ENOSPC, .why = why});
 }
 
 static bool has_several_names(const struct task *task)
@@ -111,26 +134,28 @@ static bool has_several_names(const struct task *task)
     return !S_ISDIR(task->kind) && task->inspected.attr.st_nlink > 1;
 }
 
-static struct slice link_key(const struct task *task)
+void clone_links_add(struct scratch_map *links, const struct stat *source,
+                     const struct vfs_node *target)
 {
-    return BYTES_OF(task->inspected.attr.st_ino);
+    struct buf handle = {0};
+    vfs_handle_of(target, &handle);
+    scratch_map_put(links, BYTES_OF(source->st_ino), buf_slice(&handle));
+    buf_free(&handle);
 }
 
-/* Ends the task. For a file with hard links, first saves the copy's FILEID and path in `links`. */
+bool clone_links_have(struct scratch_map *links, const struct stat *source)
+{
+    return scratch_map_get(links, BYTES_OF(source->st_ino), NULL);
+}
+
+/* Ends the task. The first copy of a file with hard links is saved in `links`. */
 static void task_on_created(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
-    const struct clone_options *options = &task->clone->options;
-    if (result->error == 0 && has_several_names(task)) {
-        struct toystore_op file = vfs_node_identity(result->node).file;
-        char *path = path_join(options->to.text, task->path);
-        struct buf value = {0};
-        buf_append(&value, &file, sizeof file);
-        buf_append(&value, path, strlen(path));
-        scratch_map_put(options->links, link_key(task), buf_slice(&value));
-        buf_free(&value);
-        free(path);
-    }
+    if (result->error == 0)
+        task->outcome = task->is_unlinked ? CLONE_UNLINKED : CLONE_CREATED;
+    if (result->error == 0 && has_several_names(task) && task->first_copy == NULL)
+        clone_links_add(task->clone->options.links, &task->inspected.attr, result->node);
     task_on_done(task, result);
 }
 
@@ -200,6 +225,7 @@ static void file_end_data(struct task *task)
 {
     const struct reply *source = &task->inspected;
     task->clone->options.totals->bytes += (uint64_t)source->attr.st_size - task->offset;
+    task->offset = (uint64_t)source->attr.st_size;
     release_large_file(task);
     task->file_id = *vfs_file_id(task->file);
     if (source->attr.st_size > VFS_SMALL_MAX || source->count > 0)
@@ -210,7 +236,7 @@ static void file_end_data(struct task *task)
 
 static void file_on_written(void *arg, const struct vfs_result *result)
 {
-    if (!has_failed(arg, result))
+    if (!task_has_failed(arg, result))
         file_end_data(arg);
 }
 
@@ -220,15 +246,15 @@ static void file_on_copied(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
     struct clone *clone = task->clone;
-    if (has_failed(task, result))
+    if (task_has_failed(task, result))
         return;
     task->offset += result->size;
     clone->options.totals->bytes += result->size;
     if (!clone->options.on_progress(clone->options.arg))
         clone->is_ended_early = true;
-    if (clone->is_ended_early)
-        has_failed(task, &interrupted);
-    else if (task->offset < (uint64_t)task->inspected.attr.st_size)
+    if (task_is_interrupted(task))
+        return;
+    if (task->offset < (uint64_t)task->inspected.attr.st_size)
         file_find_data(task);
     else
         file_end_data(task);
@@ -240,7 +266,7 @@ static void file_on_data_found(void *arg, const struct vfs_result *result)
     struct task *task = arg;
     if (result->error == -ENXIO) {
         file_end_data(task);
-    } else if (!has_failed(task, result)) {
+    } else if (!task_has_failed(task, result)) {
         task->clone->options.totals->bytes += result->size - task->offset;
         task->offset = result->size;
         vfs_copy(task->file, task->offset, task->inspected.file, task->offset,
@@ -257,7 +283,7 @@ static void file_on_opened(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
     size_t size = (size_t)task->inspected.attr.st_size;
-    if (has_failed(task, result))
+    if (task_has_failed(task, result))
         return;
     task->file = result->file;
     if (size <= VFS_SMALL_MAX)
@@ -277,29 +303,49 @@ static void file_open(void *arg, int error)
     }
     task->is_large = task->inspected.attr.st_size > LARGE_FILE_SIZE;
     clone->large_files += task->is_large;
-    vfs_create(clone->target, target_of(task), VFS_EXCLUSIVE, NULL, file_on_opened, task);
+    vfs_create(clone->target, task_target(task), VFS_EXCLUSIVE, NULL, file_on_opened, task);
 }
 
 /* ---- the other kinds ---- */
 
-static void directory_on_made(void *arg, const struct vfs_result *result)
-{
-    struct task *task = arg;
-    task->target = result->error == 0 ? vfs_node_ref(result->node) : NULL;
-    task_on_done(task, result);
-}
-
 static void make_special(struct task *task, const char *link_target)
 {
     struct vfs_attributes attributes = clone_attributes(&task->inspected);
-    vfs_make(task->clone->target, target_of(task), &attributes, link_target, VFS_EXCLUSIVE,
+    vfs_make(task->clone->target, task_target(task), &attributes, link_target, VFS_EXCLUSIVE,
              task_on_created, task);
 }
 
 static void symlink_on_read(void *arg, const struct vfs_result *result)
 {
-    if (!has_failed(arg, result))
+    if (!task_has_failed(arg, result))
         make_special(arg, (const char *)result->bytes.data);
+}
+
+static void entry_create(struct task *task)
+{
+    if (S_ISDIR(task->kind))
+        directory_task_open(task);
+    else if (S_ISREG(task->kind))
+        file_open(task, 0);
+    else if (S_ISLNK(task->kind))
+        vfs_readlink(task->clone->options.source, (struct vfs_path){.at = task->inspected.node},
+                     symlink_on_read, task);
+    else
+        make_special(task, NULL);
+}
+
+/* ---- hard links ---- */
+
+/* No link leads into or out of a directory that has snapshots off, although the source's link may
+ * be older than that setting. */
+static void link_on_made(void *arg, const struct vfs_result *result)
+{
+    struct task *task = arg;
+    task->is_unlinked = result->error == -EXDEV && task->clone->options.merging != NULL;
+    if (task->is_unlinked)
+        entry_create(task);
+    else
+        task_on_created(task, result);
 }
 
 static void link_make(void *arg, int error)
@@ -309,39 +355,32 @@ static void link_make(void *arg, int error)
     if (error < 0)
         fail_with(task, &clone->journal_failure);
     else
-        vfs_link(clone->target, (struct vfs_path){clone->options.to.at, task->link_path, 0},
-                 target_of(task), VFS_EXCLUSIVE, task_on_done, task);
+        vfs_link(clone->target, (struct vfs_path){.at = task->first_copy}, task_target(task),
+                 VFS_EXCLUSIVE, link_on_made, task);
 }
 
-static void entry_create(struct task *task)
+static void link_on_first_copy_found(void *arg, const struct vfs_result *result)
 {
-    const struct clone *clone = task->clone;
-    if (S_ISDIR(task->kind))
-        vfs_make(clone->target, target_of(task),
-                 &(struct vfs_attributes){.attr.st_mode = S_IFDIR | 0700}, NULL, VFS_EXCLUSIVE,
-                 directory_on_made, task);
-    else if (S_ISREG(task->kind))
-        file_open(task, 0);
-    else if (S_ISLNK(task->kind))
-        vfs_readlink(clone->options.source, (struct vfs_path){.at = task->inspected.node},
-                     symlink_on_read, task);
-    else
-        make_special(task, NULL);
+    struct task *task = arg;
+    if (result->error == -ENOENT) { /* a program has deleted it since */
+        entry_create(task);
+    } else if (!task_has_failed(task, result)) {
+        task->first_copy = vfs_node_ref(result->node);
+        task->file_id = vfs_node_identity(result->node).file;
+        note_file(task, link_make);
+    }
 }
 
 void task_take_turn(struct task *task)
 {
     struct clone *clone = task->clone;
-    struct slice first;
-    if (clone->is_ended_early) {
-        has_failed(task, &interrupted);
-    } else if (scratch_map_get(clone->options.links, link_key(task), &first)) {
-        task->link_path =
-            base_string(sorter_value_take(first, &task->file_id, sizeof task->file_id));
-        note_file(task, link_make);
-    } else if (!links_have_failed(task)) {
+    struct slice handle;
+    if (task_is_interrupted(task))
+        return;
+    if (scratch_map_get(clone->options.links, BYTES_OF(task->inspected.attr.st_ino), &handle))
+        vfs_stat_handle(clone->target, handle, link_on_first_copy_found, task);
+    else if (!links_have_failed(task))
         entry_create(task);
-    }
 }
 
 /* The names of one file are made one at a time, because each changes its record. They form a chain,
@@ -351,7 +390,8 @@ static void link_await_turn(struct task *task)
     for (size_t i = 0; i < CLONE_SLOTS; i++) {
         struct task *other = task->clone->slots[i];
         if (other != NULL && other != task && other->next_name == NULL &&
-            has_several_names(other) && slice_equal(link_key(other), link_key(task))) {
+            has_several_names(other) &&
+            other->inspected.attr.st_ino == task->inspected.attr.st_ino) {
             other->next_name = task;
             return;
         }
@@ -359,15 +399,18 @@ static void link_await_turn(struct task *task)
     task_take_turn(task);
 }
 
+/* ---- the start of a task ---- */
+
 static void task_on_inspected(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
-    if (has_failed(task, result))
+    if (task_has_failed(task, result))
         return;
     reply_store(&task->inspected, result);
     if (S_ISDIR(result->attr.st_mode) != S_ISDIR(task->kind)) {
-        has_failed(task, &(struct vfs_result){.error = -ESTALE,
-                                              .why = "it was replaced while it was being copied"});
+        task_has_failed(task,
+                        &(struct vfs_result){.error = -ESTALE,
+                                             .why = "it was replaced while it was being copied"});
         return;
     }
     task->kind = result->attr.st_mode & S_IFMT;
@@ -377,14 +420,71 @@ static void task_on_inspected(void *arg, const struct vfs_result *result)
         entry_create(task);
 }
 
+static void task_inspect(struct task *task)
+{
+    vfs_inspect_open(task->clone->options.source, source_of(task), task_on_inspected, task);
+}
+
+static void special_on_inspected(void *arg, const struct vfs_result *result)
+{
+    struct task *task = arg;
+    struct reply source = {0};
+    if (task_has_failed(task, result))
+        return;
+    reply_store(&source, result);
+    struct vfs_attributes attributes = clone_attributes(&source);
+    vfs_set(task->clone->target, (struct vfs_path){.at = task->first_copy}, &attributes,
+            task_on_done, task);
+    reply_clear(&source);
+}
+
+/* Continues a task of a merging clone whose name exists in the target, as `found`. */
+static void task_meet_existing(struct task *task, const struct vfs_result *found)
+{
+    bool is_same_kind = (found->attr.st_mode & S_IFMT) == task->kind;
+    task->was_there = true;
+    task->outcome = is_same_kind ? CLONE_KEPT : CLONE_OTHER_KIND;
+    if (is_same_kind && S_ISDIR(task->kind))
+        task->target = vfs_node_ref(found->node);
+    if (task->target != NULL && clone_is_unfinished(&found->attr)) {
+        task->outcome = CLONE_CREATED;
+        reply_clear(&task->inspected);
+        task_inspect(task);
+    } else if (is_same_kind && !S_ISDIR(task->kind) && !S_ISREG(task->kind) &&
+               task->first_copy == NULL && task->parent != NULL && task->parent->was_there &&
+               task->parent->outcome == CLONE_CREATED) {
+        /* Unlike a regular file, a link or special file gets its name before its attributes, so the
+         * clone that left this directory unfinished may have ended in between. */
+        task->first_copy = vfs_node_ref(found->node);
+        vfs_inspect(task->clone->options.source, source_of(task), special_on_inspected, task);
+    } else {
+        task_end(task, NULL);
+    }
+}
+
+static void task_on_conflict_read(void *arg, const struct vfs_result *result)
+{
+    static const struct vfs_result vanished = {
+        .error = -EAGAIN, .why = "a program created and deleted this name meanwhile"};
+    if (!task_has_failed(arg, result->error == -ENOENT ? &vanished : result))
+        task_meet_existing(arg, result);
+}
+
+static void task_on_target_read(void *arg, const struct vfs_result *result)
+{
+    if (result->error == -ENOENT)
+        task_inspect(arg);
+    else if (!task_has_failed(arg, result))
+        task_meet_existing(arg, result);
+}
+
 void task_run(struct task *task)
 {
     struct clone *clone = task->clone;
-    if (task->state == TASK_COMPLETE) {
-        struct vfs_attributes attributes = clone_attributes(&task->inspected);
-        vfs_set(clone->target, (struct vfs_path){.at = task->target}, &attributes, task_on_done,
-                task);
-    } else {
-        vfs_inspect_open(clone->options.source, source_of(task), task_on_inspected, task);
-    }
+    if (task->state == TASK_COMPLETE)
+        directory_task_complete(task);
+    else if (clone->options.merging != NULL && (task->parent == NULL || task->parent->was_there))
+        vfs_stat(clone->target, task_target(task), task_on_target_read, task);
+    else
+        task_inspect(task);
 }

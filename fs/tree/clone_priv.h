@@ -1,4 +1,5 @@
-/* The state of a clone. clone.c schedules its tasks, and clone_entry.c carries them out. */
+/* The state of a clone. clone.c schedules its tasks. clone_entry.c and clone_directory.c carry them
+ * out. */
 #ifndef TOYSTORE_FS_TREE_CLONE_PRIV_H
 #define TOYSTORE_FS_TREE_CLONE_PRIV_H
 
@@ -20,7 +21,9 @@ struct task {
     struct clone *clone;
     struct task *parent; /* NULL for the top */
     enum task_state state;
+    enum clone_outcome outcome;
     mode_t kind;
+    bool was_there; /* a merging clone has found the name in the target */
     bool may_be_transient;
     struct list waiting; /* the entries of a directory that has yet to be created */
     size_t holds; /* of a directory: its own creation, the walker, and each unfinished entry */
@@ -32,9 +35,11 @@ struct task {
     struct vfs_file *file; /* that is being written */
     uint64_t offset;
     struct toystore_op file_id;
-    char *link_path; /* of the file's first copy, if this is a further name */
+    struct vfs_node *first_copy; /* of the file, if the target has one */
+    bool is_unlinked;            /* the link to that copy was refused */
+    struct clone_directory held;
     struct task *next_name; /* another name of the file, which waits in its slot for this task */
-    bool is_large;   /* counted in clone->large_files */
+    bool is_large;          /* counted in clone->large_files */
     char path[];
 };
 
@@ -65,5 +70,22 @@ void task_end(struct task *task, const struct reply *failure);
 void task_run(struct task *task);
 /* Continues a task for a file with hard links, when no task for another of its names is ahead. */
 void task_take_turn(struct task *task);
+/* Returns the path of the task's entry in the target. */
+struct vfs_path task_target(const struct task *task);
+/* If `result` is an error or has skipped an extended attribute, takes the task over and returns
+ * true. The task then fails, unless a merging clone has met an existing name. */
+bool task_has_failed(struct task *task, const struct vfs_result *result);
+/* Likewise, if the clone has been ended early. */
+bool task_is_interrupted(struct task *task);
+/* Ends the task that is its `arg` with the result. */
+vfs_done_fn task_on_done;
+/* Returns the attributes for a copy of a file. They borrow from its vfs_inspect() reply. */
+struct vfs_attributes clone_attributes(const struct reply *inspected);
+
+/* ---- clone_directory.c ---- */
+/* Creates the directory of an inspected task, unless it was there, and ends the task. */
+void directory_task_open(struct task *task);
+/* Gives the directory its attributes, and ends the task. */
+void directory_task_complete(struct task *task);
 
 #endif

@@ -1,6 +1,7 @@
 # Walking, comparing, copying and removing trees. Part of fs_lib. The paths are relative to fs/.
 fs_names += [
   'tree/clone.c',
+  'tree/clone_directory.c',
   'tree/clone_entry.c',
   'tree/copy.c',
   'tree/directory_settings.c',

@@ -1,5 +1,5 @@
-/* Handles of directories; see vfs_handle.h. A handle is the FILEID and the last known key of the
- * directory's entry. That of the root is empty. */
+/* Handles of files; see vfs_handle.h. A handle is the FILEID and the last known key of the file's
+ * entry. That of the root is empty. */
 #include "vfs/vfs_handle.h"
 
 #include "fs/core/identity/find_by_id.h"
@@ -11,11 +11,11 @@ struct handle_call {
     unsigned how; /* of vfs_locate(): FIND_ flags */
 };
 
-void vfs_handle_of(const struct vfs_node *directory, struct buf *out)
+void vfs_handle_of(const struct vfs_node *node, struct buf *out)
 {
-    const struct inode *inode = vfs_inode(directory);
+    const struct inode *inode = vfs_inode(node);
     struct slice key = inode_key(inode);
-    if (directory->id == FS_ROOT)
+    if (node->id == FS_ROOT)
         return;
     buf_append(out, &inode->seen.file, sizeof inode->seen.file);
     buf_append(out, key.data, key.size);
@@ -34,7 +34,7 @@ static void handle_on_entry(void *arg, const struct fs_answer *answer)
 static void handle_on_found(void *arg, int error, struct slice key, const struct seen *seen)
 {
     struct vfs_call *call = arg;
-    if (error < 0 || seen->kind != TOYSTORE_DIRECTORY) {
+    if (error < 0 || key.size == 0) {
         vfs_finish(call, error < 0 ? error : -ENOENT);
         return;
     }

@@ -1,15 +1,16 @@
-/* Persistent handles of directories. Like a vfs_node, a handle finds its directory after a rename,
- * but it is only bytes, so a program can keep millions on disk. The rules of vfs.h apply. */
+/* Persistent handles of files and directories. Like a vfs_node, a handle finds its file after a
+ * rename, but it is only bytes, so a program can keep millions on disk. The rules of vfs.h apply.
+ */
 #ifndef TOYSTORE_FS_VFS_VFS_HANDLE_H
 #define TOYSTORE_FS_VFS_VFS_HANDLE_H
 
 #include "base/buf.h"
 #include "vfs/vfs.h"
 
-/* Appends the handle of a directory to `out`. */
-void vfs_handle_of(const struct vfs_node *directory, struct buf *out);
-/* Like vfs_stat() of the directory with this vfs_handle_of() handle, even if renamed. -ENOENT: it
- * was removed. The resulting vfs_node lacks its ancestors, so create no entry below it. */
+/* Appends the handle of a file of any kind to `out`. */
+void vfs_handle_of(const struct vfs_node *node, struct buf *out);
+/* Like vfs_stat() of the file with this vfs_handle_of() handle, even if renamed. -ENOENT: no name
+ * of it was found. The resulting vfs_node lacks its ancestors, so create no entry below it. */
 void vfs_stat_handle(struct vfs *vfs, struct slice handle, vfs_done_fn *done, void *arg);
 
 /* Finds the current key of a directory or regular file, as `kind` says, from its FILEID and an

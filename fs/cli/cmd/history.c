@@ -4,6 +4,7 @@
 #include "client/file_version.h"
 #include "cli/snapshot_time.h"
 #include "client/snapshot_settings.h"
+#include "cli/cmd/undelete.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "rules/content_version.h"
@@ -11,6 +12,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /* ---- the snapshots ---- */
@@ -105,6 +107,7 @@ static int list_versions(struct cli *cli, struct snapshot_info_list snapshots)
 {
     struct file_version before = {.state = VERSION_ABSENT}, version;
     json_t *versions = json_array();
+    bool was_directory = false;
     FOR_ITEMS (snapshot, snapshots) {
         if (!file_version_at(&cli->client, cli->argv[1], snapshot->us, &version)) {
             json_decref(versions);
@@ -115,6 +118,7 @@ static int list_versions(struct cli *cli, struct snapshot_info_list snapshots)
         if (!cli->json)
             print_version(snapshot, &version);
         json_array_append_new(versions, version_json(snapshot, &version));
+        was_directory |= version.state == VERSION_PRESENT && version.kind == TOYSTORE_DIRECTORY;
         before = version;
     }
     bool none = json_array_size(versions) == 0;
@@ -123,6 +127,12 @@ static int list_versions(struct cli *cli, struct snapshot_info_list snapshots)
     json_decref(versions);
     if (none)
         client_complain(cli->argv[1], "no snapshot has a file at this path");
+    if (was_directory && !cli->json) {
+        char *command = undelete_missing_command(cli, NULL);
+        fflush(stdout);
+        client_say("to list the snapshots with names that this directory now lacks: %s", command);
+        free(command);
+    }
     return none ? EXIT_NO : EXIT_DONE;
 }
 

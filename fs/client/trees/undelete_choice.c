@@ -5,7 +5,7 @@
  * the older snapshot if the newer one lacks names and has no new ones. If names are missing in any
  * other case, or if a comparison fails, the selection stays, and the function returns the older
  * snapshots for a warning. A snapshot that `toystore rm -r` has taken for the tree is complete, and
- * needs no comparison. */
+ * needs no comparison. undelete_count_missing() compares all snapshots, at a greater cost. */
 #include "client/trees/undelete.h"
 
 #include "client/snapshot_settings.h"
@@ -22,10 +22,11 @@ static bool proves_absence(int error)
     return error == -ENOENT || error == -ENOTDIR;
 }
 
-/* Returns an exit status. An error must not pass for "not in this snapshot", which would select an
- * older one. A snapshot that has just expired has nothing. */
+/* Sets *ret to the S_IFMT of the path in the snapshot, or to 0 if it is absent. Returns an exit
+ * status. An error must not pass for "not in this snapshot", which would select an older one. A
+ * snapshot that has just expired has nothing. */
 static int has_path(struct remote *remote, const struct snapshot_info *snapshot, const char *path,
-                    bool *ret)
+                    mode_t *ret)
 {
     struct store_io io;
     struct reply reply = {0};
@@ -35,7 +36,7 @@ static int has_path(struct remote *remote, const struct snapshot_info *snapshot,
     bool is_known = error == 0 || proves_absence(error) || io.state == STORE_IO_EXPIRED;
     if (!is_known)
         report_path(path, reply.why);
-    *ret = error == 0;
+    *ret = error == 0 ? reply.attr.st_mode & S_IFMT : 0;
     reply_clear(&reply);
     store_io_close(&io);
     return is_known ? EXIT_DONE : EXIT_NO_QUORUM;
@@ -152,10 +153,10 @@ static void find_fuller(struct remote *remote, const struct snapshots_report *re
 {
     const struct snapshot_info *older = choice->snapshot;
     while (older > report->moments.items && is_shortly_before(report, older, choice->snapshot)) {
-        bool is_there = false;
-        if (has_path(remote, older - 1, path, &is_there) != EXIT_DONE)
+        mode_t kind = 0;
+        if (has_path(remote, older - 1, path, &kind) != EXIT_DONE)
             choice->unchecked = older - 1;
-        if (!is_there)
+        if (kind == 0)
             break;
         older--;
     }
@@ -171,12 +172,12 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
     struct stored_settings *stored = settings_fetch(client);
     int status = stored != NULL ? EXIT_DONE : client->exit_status;
     size_t i = report->moments.count;
+    mode_t kind = 0;
     *ret = (struct undelete_choice){0};
     while (status == EXIT_DONE && ret->newest == NULL && i > 0) {
         const struct snapshot_info *snapshot = &report->moments.items[--i];
-        bool is_there = false;
-        status = has_path(client->remote, snapshot, path, &is_there);
-        if (is_there)
+        status = has_path(client->remote, snapshot, path, &kind);
+        if (kind != 0)
             ret->newest = ret->snapshot = snapshot;
     }
     while (status == EXIT_DONE && i > 0 && !is_undo_of(&stored->settings, ret->snapshot, path)) {
@@ -191,6 +192,7 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
         note_changes(ret, older, changes);
         if (status == EXIT_DONE)
             find_fuller(client->remote, report, path, ret);
+        ret->may_be_partial = S_ISDIR(kind) && older > report->moments.items;
         break;
     }
     free(stored);

@@ -42,7 +42,7 @@ says 1 "no snapshot is that old" "${node[@]}" get --at 1999-01-01 docs/a
 says 1 "no such day" "${node[@]}" get --at 2026-02-30 docs/a
 says 1 "no such snapshot" "${node[@]}" get --at third docs/a
 says 1 "nope: no such file or directory in the snapshot (--at first)" "${node[@]}" get --at first nope
-says 1 "rename this directory first" "${node[@]}" undelete docs
+says 1 "toystore undelete --missing docs" "${node[@]}" undelete docs
 
 # ls -l names the zone on a terminal only.
 script -qec "toystore --node $(host 1) ls -l docs" /dev/null | grep -q ':[0-9][0-9] +0500 a' ||
