@@ -90,6 +90,12 @@ class Cluster:
             raise Failure(f"toystore {' '.join(words)} at {asked} has died of signal {-done.returncode}")
         return Answer(done.returncode, done.stdout, done.stderr, Period(start, time.monotonic()))
 
+    def must(self, asked: Machine, *words: str) -> Answer:
+        answer = self.run(asked, *words)
+        if answer.status != 0:
+            raise Failure(f"toystore {' '.join(words)} at {asked} has failed with {answer}")
+        return answer
+
     def status(self, asked: Machine) -> Answer:
         answer = self.run(asked, "status", "--json")
         asked.node_id = answer.json().get("id", asked.node_id)

@@ -16,6 +16,7 @@ from common import Failure, Period, Periods, wait_for
 
 POWER_LOSS = Path(__file__).resolve().parent.parent / "disk/power_loss.py"
 PROBE_INTERVAL_MS = 400
+S3_PORT = 9000
 # Runs in a new mount namespace, so that each machine has a boot id of its own.
 WITH_BOOT_ID = 'mount --bind "$1" /proc/sys/kernel/random/boot_id && LD_PRELOAD=$2 exec "${@:3}"'
 

@@ -11,6 +11,7 @@ from common import Failure, log
 from machines import Programs
 from plan import STORIES, Plan, draw_plan
 from steps import Steps
+from tree_plan import TREE_STORIES, draw_tree_plan
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -19,7 +20,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--work", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("seeds", type=int, nargs="*", metavar="SEED")
     parser.add_argument("--minutes", type=float, help="run consecutive seeds for so long, from SEED or a new one")
-    parser.add_argument("--story", choices=STORIES, help="draw only this story")
+    parser.add_argument("--story", choices=[*STORIES, *TREE_STORIES], help="draw only this story")
     parser.add_argument("--print", action="store_true", help="print the plans instead of running them")
     parser.add_argument("--plan", type=Path, metavar="FILE", help="run a printed plan, which you may have edited")
     parser.add_argument("--programs", type=Path, metavar="DIR",
@@ -75,6 +76,8 @@ def main() -> int:
     for seed in seeds_to_run(arguments):
         if arguments.plan:
             plan = [line for line in arguments.plan.read_text().splitlines() if line.strip()]
+        elif arguments.story in TREE_STORIES:
+            plan = draw_tree_plan(seed, arguments.story)
         else:
             plan = draw_plan(seed, arguments.story)
         if arguments.print:

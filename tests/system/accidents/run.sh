@@ -6,4 +6,5 @@
 touch "$work/probe"
 python3 -c "import os, sys; os.setxattr(sys.argv[1], 'user.synced', b'0')" "$work/probe" 2>/dev/null ||
     skip "the temporary directory has no extended attributes"
-python3 -B "$(dirname "$0")/main.py" --build "$BUILD" --work "$work" "$@"
+umask 022
+PYTHONPATH=$system_tests/lib:$system_tests/s3 python3 -B "$(dirname "$0")/main.py" --build "$BUILD" --work "$work" "$@"

@@ -1,15 +1,19 @@
-"""Carries out a plan. Each method of Steps is one kind of line in a plan, and its arguments are the words after it."""
+"""Carries out a plan. Each method of Steps is one kind of line in a plan, and its arguments are the words after it.
+
+The lines of the tree stories are in tree_steps.py."""
 import random
 import signal
 import time
+import traceback
 from pathlib import Path
 
 from administrator import Administrator
 from cluster import Answer, Cluster
 from common import Failure, comes_true, log, wait_for
-from machines import Image, Machine, Programs
+from machines import S3_PORT, Image, Machine, Programs
 from oracle import Oracle
 from plan import Plan
+from tree_steps import TreeSteps
 from writers import Pace, Writers, create_folders
 
 HARMLESS = ("write", "pause", "mount", "unmount", "repair", "create")
@@ -17,12 +21,13 @@ HARMLESS = ("write", "pause", "mount", "unmount", "repair", "create")
 
 class Steps:
     def __init__(self, programs: Programs, directory: Path, seed: int) -> None:
-        self.chance = random.Random(seed)
+        self.seed, self.chance = seed, random.Random(seed)
         self.cluster = Cluster(programs, directory)
         self.writers = Writers(self.cluster.mount_point, directory / "writes.journal", seed)
         self.oracle = Oracle(self.cluster, self.writers)
         self.administrator = Administrator(self.cluster, self.writers, self.oracle, keeps_lost_files=seed % 2 == 1)
         self.images: dict[tuple[str, str], Image] = {}  # by label and place
+        self.trees: TreeSteps | None = None
 
     def carry_out(self, plan: Plan) -> None:
         try:
@@ -31,9 +36,13 @@ class Steps:
                 verb, *words = line.split()
                 if verb == "#":
                     continue
-                if verb not in HARMLESS:
+                name = verb.replace("-", "_")
+                if hasattr(self, name) and verb not in HARMLESS:
                     self.oracle.calm.finish()
-                getattr(self, verb.replace("-", "_"))(*words)
+                try:
+                    getattr(self if hasattr(self, name) else self.trees, name)(*words)
+                except (OSError, AssertionError) as error:  # of a call in the mount, or of an S3 request
+                    raise Failure(traceback.format_exc()) from error
                 self.cluster.check_processes()
         finally:
             self.administrator.end_command()
@@ -53,20 +62,26 @@ class Steps:
 
     # ---- the cluster and its client ----
 
-    def create(self, shape: str) -> None:
-        """Creates a cluster: `one` node, `three` nodes, or two data nodes and a `witness` in place c."""
+    def create(self, shape: str, service: str = "") -> None:
+        """Creates a cluster: `one` node, `three` nodes, or two data nodes and a `witness` in place c.
+
+        With `s3`, machine a serves the buckets of the tree stories."""
         machines = [self.cluster.install(place, shape == "witness" and place == "c")
                     for place in ("a" if shape == "one" else "abc")]
         for index, machine in enumerate(machines if shape != "one" else []):
             for later in machines[index:]:
                 machine.configure(seed=later.host)
             machine.configure(expect=3)
+        if service == "s3":
+            machines[0].configure(s3=f"{machines[0].host}:{S3_PORT}")
         for machine in machines:
             machine.start()
         wait_for("the cluster", 90, lambda: all(self.cluster.status(each).status == 0 for each in machines), 0.3)
         self.cluster.mount()
         create_folders(self.cluster.mount_point)
         self.repair()
+        if service == "s3":
+            self.trees = TreeSteps(self.cluster, self.seed, self.kill)
 
     def mount(self) -> None:
         self.cluster.mount()
@@ -116,6 +131,7 @@ class Steps:
         self.note_absence()
 
     def kill(self, *places: str) -> None:
+        self.oracle.calm.finish()  # a tree step may call this too
         for machine in self.at(places):
             machine.end_process(signal.SIGKILL)
         self.note_absence()
