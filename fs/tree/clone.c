@@ -1,6 +1,7 @@
 /* Turns the steps of a walk into tasks, and runs them when their directories exist; see clone.h. */
 #include "tree/clone_priv.h"
 
+#include "tree/trash_job.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
@@ -136,6 +137,14 @@ static void task_start(struct task *task)
 
 /* ---- the walk ---- */
 
+bool clone_wants_entry(void *arg, const char *path, const struct vfs_entry *entry)
+{
+    (void)arg;
+    (void)path;
+    return strncmp(entry->name, COPY_PREFIX, strlen(COPY_PREFIX)) != 0 ||
+           trash_name_parse(entry->name + strlen(COPY_PREFIX)) == 0;
+}
+
 static void enter_directory(struct clone *clone, const struct walk_step *step)
 {
     const struct clone_options *options = &clone->options;
@@ -220,5 +229,6 @@ void clone_start(const struct clone_options *options)
     vfs_node_ref(options->to.at);
     clone->walker = walker_new(
         options->source, options->from,
-        &(struct walk_options){.detail = VFS_LIST_NAMES, .wake = clone_run, .arg = clone});
+        &(struct walk_options){
+            .detail = VFS_LIST_NAMES, .wants = clone_wants_entry, .wake = clone_run, .arg = clone});
 }

@@ -98,6 +98,10 @@ struct clone_options {
     void *arg;
 };
 
+/* The `wants` of a clone's walk. It leaves out the unfinished copies that older releases build
+ * beside their targets. */
+bool clone_wants_entry(void *arg, const char *path, const struct vfs_entry *entry);
+
 void clone_start(const struct clone_options *options);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "cli/json_names.h"
 #include "cli/snapshot_time.h"
+#include "client/interrupt.h"
 #include "fs/core/store/report_decode.h"
 
 #include <inttypes.h>
@@ -213,5 +214,6 @@ int run_undelete(struct cli *cli)
     remote_be_at(cli->client.remote, 0);
     int status = cli->missing && at_us == 0 ? list_missing(cli, path) : restore(cli, path, at_us);
     free(path);
+    interrupt_deliver();
     return status;
 }

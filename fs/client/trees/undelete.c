@@ -236,8 +236,10 @@ static int conclude(const struct revival *revival)
     const struct undeletion *wanted = revival->wanted;
     const char *path = *wanted->path != '\0' ? wanted->path : "/";
     if (revival_has_failed(revival)) {
-        store_io_explain(store_io_failed(&revival->past) ? &revival->past : &revival->present,
-                         "undelete");
+        const struct store_io *io =
+            store_io_failed(&revival->past) ? &revival->past : &revival->present;
+        if (store_io_failed(io))
+            store_io_explain(io, "undelete");
         client_say("%s: a part is restored, and the number of missing files is unknown; to restore "
                    "the rest: %s",
                    quote_name(path), wanted->repair);
@@ -258,6 +260,7 @@ static int conclude(const struct revival *revival)
 static int revive(struct revival *revival)
 {
     revival_read_settings(revival);
+    interrupt_defer();
     struct vfs_node *parent = revival_open_ancestors(revival);
     if (parent != NULL && revival->wanted->expects_names)
         revival_find_survivors(revival, parent);

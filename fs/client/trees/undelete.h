@@ -41,7 +41,7 @@ struct undeletion {
 
 /* Restores the names at and below the path that are missing, and any missing directories above it.
  * Never overwrites a name. The remote must show the present. Prints all failures, and returns an
- * exit status. */
+ * exit status. A signal ends it early; the caller then calls interrupt_deliver(). */
 int undelete_tree(struct store_client *client, const struct undeletion *undeletion);
 
 /* What one snapshot has at and below a path, and the present lacks. */

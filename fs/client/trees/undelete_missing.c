@@ -2,7 +2,9 @@
  *
  * It walks the present once, and then each snapshot, the newest first. One table in the scratch
  * space says for each path which of them had it last. A name has *disappeared* after a snapshot if
- * that one has it, and neither the next snapshot nor the present does. */
+ * that one has it, and neither the next snapshot nor the present does. A directory
+ * that an interrupted undelete has left unfinished counts as absent, so the list offers the command
+ * that completes it. */
 #include "client/trees/undelete.h"
 
 #include "base/sorter.h"
@@ -52,12 +54,13 @@ static int count_tree(struct census *census, struct store_io *io, int64_t index,
     struct walk walk;
     int status = EXIT_DONE;
     walk_begin(&walk, io, (struct vfs_path){.text = census->path},
-               (struct walk_options){.detail = VFS_LIST_NAMES});
+               (struct walk_options){.detail = VFS_LIST_NAMES, .wants = clone_wants_entry});
     while ((step = walk_next(&walk)) != NULL) {
         const struct reply *failure = step->failure;
         if (failure != NULL && (failure->error == -ENOENT || failure->error == -ENOTDIR))
             continue;
-        if (step->event != WALK_LEAVE && (step->depth > 0 || failure == NULL))
+        if (step->event != WALK_LEAVE && (step->depth > 0 || failure == NULL) &&
+            !clone_is_unfinished(&step->entry->attr))
             count_name(census, step, index, missing);
         if (failure == NULL || failure->status == TOYSTORE_EXPIRED)
             continue;

@@ -4,6 +4,7 @@
 
 #include "base/sorter.h"
 #include "client/classes.h"
+#include "client/interrupt.h"
 #include "client/progress.h"
 #include "client/quotas.h"
 #include "client/trees/undelete.h"
@@ -56,9 +57,11 @@ struct revival {
     bool is_retry, is_done, is_woken;
 };
 
+/* Returns true if the revival must stop, after an outage or a signal. */
 static inline bool revival_has_failed(const struct revival *revival)
 {
-    return store_io_failed(&revival->past) || store_io_failed(&revival->present);
+    return store_io_failed(&revival->past) || store_io_failed(&revival->present) ||
+           interrupt_is_pending();
 }
 
 /* ---- undelete.c ---- */

@@ -70,3 +70,13 @@ rm "$m/tree/fifo"
 for name in first second; do snapshot $name; done
 rm -rf "$m/tree"
 says 0 "toystore undelete --missing tree" undelete tree
+
+echo "the unfinished copy of an older release"
+says 0 "" put site/.toystore-clone-0123456789abcdef/file text
+says 0 "" put site/.toystore-clone-notes text
+says 0 "" cp -r site twin
+prints .toystore-clone-notes ls twin
+says 0 "" rm -r site
+says 0 "" undelete site
+prints .toystore-clone-notes ls site
+says 0 "no snapshot has a name that is missing" undelete --missing site

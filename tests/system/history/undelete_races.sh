@@ -38,7 +38,7 @@ prints new get app/x/y/taken
 
 echo "kill -9"
 relay "kill -9 \$(cat $work/pid)" '*last'
-command toystore --node "$(host $relay)" undelete --at whole above/tree &
+env toystore --node "$(host $relay)" undelete --at whole above/tree &
 echo $! >"$work/pid"
 wait $! 2>/dev/null
 [ $? = 137 ] || die "undelete was not killed"
@@ -46,6 +46,20 @@ wait $! 2>/dev/null
 says 0 "" undelete --missing above/tree --at whole
 wait_for 10 equals above above || fail "the completed tree differs: $(describe "$m/above" | diff - "$work/above")"
 says 0 1048576 quota above/tree/a
+
+echo "a signal, and a directory that lacks only its attributes"
+rm -rf "$m/above"
+relay "kill \$(cat $work/pid)" '*last'
+env toystore --node "$(host $relay)" undelete --at whole above 2>"$work/said" &
+echo $! >"$work/pid"
+wait $! 2>/dev/null
+[ $? = 143 ] && grep -q "a part is restored.*undelete --missing above --at" "$work/said" || fail "a signal: $(cat "$work/said")"
+says 0 "" undelete --missing above --at whole
+chmod 5700 "$m/above/tree/a"
+sync "$m/above/tree/a"
+says 0 "0 files and 1 directory missing" undelete --missing above
+says 0 "restored 0 files and 1 directory" undelete --missing above --at whole
+wait_for 10 equals above above || fail "the completed tree differs: $(describe "$m/above" | diff - "$work/above")"
 
 echo "renames"
 rm -rf "$m/above"
