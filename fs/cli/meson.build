@@ -28,6 +28,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/forget.c',
   'cmd/forget_moved.c',
   'cmd/forget_staged.c',
+  'cmd/forget_trash.c',
   'cmd/forget_versions.c',
   'cmd/history.c',
   'cmd/key.c',

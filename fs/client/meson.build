@@ -60,6 +60,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'spill.c',
   'store_io.c',
   'stripe.c',
+  'trash_reading.c',
   'trees/abandoned_copies.c',
   'trees/copy_tree.c',
   'trees/remove_tree.c',

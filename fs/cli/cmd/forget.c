@@ -11,6 +11,7 @@
 #include "client/waiting.h"
 #include "cli/cmd/forget_moved.h"
 #include "cli/cmd/forget_staged.h"
+#include "cli/cmd/forget_trash.h"
 #include "cli/cmd/forget_versions.h"
 #include "fs/core/store/report_decode.h"
 
@@ -43,6 +44,11 @@ struct forget {
     struct key_versions versions;
     struct staged_versions staged;
     struct moved_versions moved;
+    struct trash_remains trash;
+    /* The snapshots that show another file at the path than the present does. */
+    uint64_t replaced_us[SNAPSHOTS_MAX + 1];
+    size_t replaced_count;
+    uint64_t survivor_us; /* the newest of them that still shows it after the erasure, or 0 */
 };
 
 static void wait_for_mounts(unsigned ms)
@@ -134,6 +140,10 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
     if (same_name && op_id_equal(&then.record_op, &forget->now.record_op))
         return true;
     forget->has_old_version = true;
+    struct op_id current = op_from_public(forget->now.attributes.file);
+    bool same_file = forget->now.state == VERSION_PRESENT && op_id_equal(&file, &current);
+    if (!same_file && strcmp(path, cli->argv[1]) == 0)
+        forget->replaced_us[forget->replaced_count++] = time_us;
     const struct forgotten *known = find(forget, &file);
     if (then.record_op.sequence != 0 && (known == NULL || known->visible_from_us == 1) &&
         !add_file_with_record(cli, forget, stored, &then))
@@ -377,6 +387,32 @@ static void find_remains(struct cli *cli, struct forget *forget)
         moved_versions_find(&cli->client, cli->argv[1], forget->times_us, forget->time_count);
 }
 
+/* Finds a snapshot that still shows a file which has left the path. Only old versions are erased,
+ * so that file has another name now. Call this after the erasure. Returns false if a read fails. */
+static bool find_survivor(struct cli *cli, struct forget *forget)
+{
+    for (size_t i = 0; i < forget->replaced_count; i++) {
+        struct file_version then;
+        if (!file_version_at(&cli->client, cli->argv[1], forget->replaced_us[i], &then))
+            return false;
+        if (then.state == VERSION_PRESENT)
+            forget->survivor_us = max_u64(forget->survivor_us, forget->replaced_us[i]);
+    }
+    return true;
+}
+
+static void report_survivor(const struct forget *forget, const char *path)
+{
+    char time[SNAPSHOT_TEXT_SIZE];
+    if (forget->survivor_us == 0)
+        return;
+    history_time_text(HISTORY_MINUTE_US, forget->survivor_us, time);
+    client_say("%s: the snapshot of %s still has this file, because it exists under another name, "
+               "as after a rename or with a hard link; find that name with toystore diff %s or "
+               "find -inum, delete it, and repeat this command",
+               quote_name(path), time, time);
+}
+
 static int forget_collected(struct cli *cli, struct forget *forget)
 {
     bool sealed = cluster_allows(&cli->client, PROTOCOL_SEALS);
@@ -425,6 +461,10 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return status;
     if (!forget->has_old_version)
         return say_no_old_version(cli, forget, true);
+    if (!find_survivor(cli, forget))
+        return cli->client.exit_status;
+    if (forget->survivor_us != 0 || trash_remains_may_exist(&forget->trash))
+        return EXIT_NO;
     if (staged_versions_may_exist(&forget->staged) || moved_versions_may_exist(&forget->moved)) {
         client_say("the old versions that the snapshots list at this path are erased");
         return EXIT_NO;
@@ -449,11 +489,15 @@ static int forget_collected(struct cli *cli, struct forget *forget)
 int run_forget(struct cli *cli)
 {
     struct forget *forget = base_alloc(sizeof *forget);
+    forget->trash = trash_remains_await(&cli->client);
     waiting_for("the list of the file's old versions");
     int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->client.exit_status;
     if (forget->was_link || forget->now.kind == TOYSTORE_SYMLINK)
         client_complain(cli->argv[1], "this is or was a symbolic link, and its target is not "
                                       "erased; forget the target by its own path");
+    report_survivor(forget, cli->argv[1]);
+    trash_remains_report(&forget->trash, cli->argv[1]);
+    trash_remains_free(&forget->trash);
     moved_versions_report(&forget->moved, cli->argv[1]);
     staged_versions_report(&forget->staged, cli->argv[1]);
     staged_versions_free(&forget->staged);
