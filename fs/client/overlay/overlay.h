@@ -10,6 +10,8 @@
  *   of the first run        the directory is empty
  *   of a later run, or the  the directory cannot be read: -EBUSY
  *   notes are unreadable
+ *
+ * Listings also lack the unfinished copies of older releases (COPY_PREFIX).
  */
 #ifndef TOYSTORE_FS_CLIENT_OVERLAY_OVERLAY_H
 #define TOYSTORE_FS_CLIENT_OVERLAY_OVERLAY_H

@@ -2,6 +2,8 @@
 #include "client/overlay/overlay_priv.h"
 
 #include "client/overlay/names.h"
+#include "client/trash_reading.h"
+#include "tree/trash_job.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
@@ -125,6 +127,29 @@ static void insert_redirects(const struct overlay *overlay, const char *path, st
     }
 }
 
+/* Drops the unfinished copies that an older release builds beside their targets. Any user can
+ * create a directory of such a name, but only a copy's random id is in the trash list. */
+static void drop_unfinished_copies(struct store_io *io, struct reply *page)
+{
+    const size_t prefix_size = strlen(COPY_PREFIX);
+    struct trash_reading *reading = NULL;
+    for (size_t i = page->count; i-- > 0;) {
+        const char *name = page->entries[i].name;
+        uint64_t id =
+            strncmp(name, COPY_PREFIX, prefix_size) == 0 ? trash_name_parse(name + prefix_size) : 0;
+        if (id != 0 && reading == NULL) {
+            reading = base_alloc(sizeof *reading);
+            /* Without the list, the entry stays: a leftover is better than an omission. */
+            trash_reading_fetch(io, reading);
+        }
+        if (id != 0 && trash_list_find(&reading->list, id) != NULL)
+            drop_entry(page, i);
+    }
+    if (reading != NULL)
+        reply_clear(&reading->reply);
+    free(reading);
+}
+
 static void edit_page(struct overlay *overlay, struct vfs_node *directory, const char *path,
                       struct reply *page)
 {
@@ -144,6 +169,7 @@ static void edit_page(struct overlay *overlay, struct vfs_node *directory, const
         reply_clear(page);
         page->done = true;
     }
+    drop_unfinished_copies(overlay->receivers.io, page);
     insert_redirects(overlay, path, page);
 }
 

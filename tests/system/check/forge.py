@@ -3,6 +3,7 @@
 name      deletes the directory entry, and leaves what it refers to
 unlink    likewise, but notes the removal there, as a mount does before its cleanup
 loss      records a loss whose cause is PATH
+copy      lists an unfinished copy to PATH with the id 00000000000000ab, as its only entry, in the trash list
 alias     gives the directory a further name, which is a fourth argument
 record    deletes the file record, and leaves its name
 chunk     deletes a chunk of the file, also from the snapshots
@@ -115,6 +116,9 @@ def main():
         return
     if action == 'loss':
         call(PUT, '.toystore/config/losses', value=pack([1, [[1, 1, 1, 1, path, 'n1', 'forged', '']]]))
+        return
+    if action == 'copy':
+        call(PUT, '.toystore/config/trash', value=pack([0xab, 1, 1, 1, 0, 0, path, '']))
         return
     if action in ('annex', 'version'):
         annex, = (name for name in names('.toystore/dirs/' + '0' * 40) if name.startswith(path))
