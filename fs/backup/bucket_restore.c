@@ -8,6 +8,7 @@
 #include "backup/bucket_backlog.h"
 #include "backup/refusal_store.h"
 #include "buckets/import.h"
+#include "fs/core/store/keys.h"
 #include "vfs/vfs_sync.h"
 #include "wire/messages.h"
 
@@ -90,6 +91,31 @@ static void close_bucket(struct bucket_restore *restore)
     restore->import = (struct import){0};
 }
 
+/* Checks that bucket->call.node, which was found from the root, is what the restore's target has at
+ * `path`. Otherwise the target was renamed, and another bucket must not get versions that may be
+ * locked. Returns 0 or a negative errno, with the cause in the bucket's call. */
+static int require_in_target(struct bucket_restore *restore, const char *path)
+{
+    struct extraction *extraction = restore->extraction;
+    struct bucket *bucket = &restore->import.bucket;
+    struct reply own = {0};
+    struct toystore_op file = vfs_node_identity(bucket->call.node).file;
+    vfs_stat(extraction->io->vfs, (struct vfs_path){.at = extraction->top, .text = path},
+             reply_store, &own);
+    struct vfs_result result = {.error = store_io_wait(extraction->io, &own)};
+    result.why = own.why;
+    if (result.error == 0) {
+        struct toystore_op own_file = vfs_node_identity(own.node).file;
+        result.error = op_equal(&file, &own_file) ? 0 : -ESTALE;
+        result.why =
+            "was replaced during the restore, and gets no archived versions; repeat the command";
+    }
+    if (result.error < 0)
+        reply_store(bucket_next_call(bucket), &result);
+    reply_clear(&own);
+    return result.error;
+}
+
 /* Opens the bucket at `path`, following no symbolic link, so that it is inside the target. Returns
  * 0 or a negative errno, with the cause in the bucket's call. */
 static int open_bucket(struct bucket_restore *restore, const char *path)
@@ -105,7 +131,7 @@ static int open_bucket(struct bucket_restore *restore, const char *path)
                                       .outcome = &restore->outcome};
     vfs_stat(restore->io.vfs, (struct vfs_path){.text = restore->store_path}, reply_store,
              &bucket->call);
-    if (bucket_wait(bucket) < 0)
+    if (bucket_wait(bucket) < 0 || require_in_target(restore, path) < 0)
         return bucket->call.error;
     if (*restore->store_path && S_ISDIR(bucket->call.attr.st_mode))
         bucket->node = vfs_node_ref(bucket->call.node);

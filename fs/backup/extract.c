@@ -11,6 +11,7 @@
 #include "backup/deletions.h"
 #include "backup/extract_access.h"
 #include "backup/extract_job.h"
+#include "backup/placement.h"
 
 #include "client/spill.h"
 #include "fs/core/store/acl.h"
@@ -90,6 +91,7 @@ static void record_directory(const struct job *job)
     if (acl)
         buf_append(&record, acl->value.data, acl->value.size);
     vfs_handle_of(job->call.node, &record);
+    placement_note(extraction, job->call.node);
     path_map_put(&extraction->directories, slice_str(member->path), buf_slice(&record));
     buf_free(&record);
     if (extraction->settings && member->has_settings && *member->path)
@@ -110,7 +112,9 @@ static void record_job(struct job *job, int error)
     extraction->progress.files += !member_is_directory(member);
     if (member_is_directory(member))
         record_directory(job);
-    else if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target))
+    else
+        placement_forget(extraction, member->path);
+    if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target))
         path_map_add(&extraction->outward, member->path);
 }
 
@@ -128,6 +132,7 @@ static void finish_oldest_commit(struct extraction *extraction)
         record_failure(extraction, commit->path, S_IFREG, commit->reply.why);
     } else {
         record_success(extraction, commit->path, &commit->reply);
+        placement_forget(extraction, commit->path);
         extraction->progress.files++;
     }
     reply_clear(&commit->reply);
@@ -177,6 +182,7 @@ static void note_deletion(void *arg, const char *path)
 {
     struct extraction *extraction = arg;
     path_map_add(&extraction->deletions, path);
+    placement_forget(extraction, path);
 }
 
 static void extract_other_file(struct extraction *extraction, const struct member *member)

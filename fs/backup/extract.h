@@ -40,6 +40,7 @@ struct extraction {
     struct path_map failed;      /* -> mode_t, the kind of a member that was not restored */
     struct path_map implied;     /* see implied.c */
     struct path_map buckets;     /* see bucket_access.c; lasts for the whole command */
+    struct path_map placed;      /* see placement.c; likewise */
     struct path_map outward; /* set: symbolic links from the archive with ".." in their target */
     bool has_leftovers;      /* an archive of the chain has kept files that it deletes */
     char *parent_path;       /* the directory of the previous member */

@@ -6,6 +6,7 @@
 #include "backup/bucket_restore.h"
 #include "backup/deletions.h"
 #include "backup/implied.h"
+#include "backup/placement.h"
 
 #include "client/spill.h"
 #include "fs/core/store/acl.h"
@@ -93,6 +94,8 @@ static int locate(struct job *job)
         if (error < 0)
             return error;
         extraction->parent = vfs_node_ref(job->call.node);
+        if (S_ISDIR(job->call.attr.st_mode))
+            placement_note(extraction, extraction->parent);
     }
     job->path = (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
     return 0;

@@ -42,6 +42,7 @@ backup_sources = backup_decoder_sources + bucket_member_source + backup_output_s
   'index_file.c',
   'kept_paths.c',
   'passes.c',
+  'placement.c',
   'refusal_store.c',
   'restore.c',
   'selection.c',

@@ -9,6 +9,7 @@
 #include "backup/chain_store.h"
 #include "backup/extract_access.h"
 #include "backup/implied.h"
+#include "backup/placement.h"
 #include "backup/selection.h"
 #include "client/spill.h"
 
@@ -99,8 +100,10 @@ static int open_target(struct extraction *extraction, const struct restore_reque
     int error = implied_open_top(extraction, &reply);
     if (error == 0 && !S_ISDIR(reply.attr.st_mode))
         error = -ENOTDIR;
-    if (error == 0)
+    if (error == 0) {
         extraction->top = vfs_node_ref(reply.node);
+        placement_note(extraction, extraction->top);
+    }
     if (error == 0 && !implied_is_top(extraction))
         error = decide_on_top(extraction, request, &reply);
     if (error < 0)
@@ -356,6 +359,8 @@ static int restore_chain(struct store_client *client, const struct restore_reque
     if (!store_io_failed(&io))
         settings_restore_finish(&settings);
     settings_restore_free(&settings);
+    if (placement_verify(&extraction) > 0 && status == EXIT_DONE)
+        status = EXIT_NO;
     bucket_access_report(&extraction);
     if (!bucket_restore_finish(extraction.versions, status == EXIT_DONE && !spill_has_failed()) &&
         status == EXIT_DONE)

@@ -1,6 +1,6 @@
-foreach name : ['against_tar', 'chains', 'confirm', 'increments', 'index', 'live', 'memory', 'names',
-                'other_cluster', 'other_users', 'outage', 'progress', 'restore_edges', 'settings', 'snapshots',
-                'truncated', 'zeroed']
+foreach name : ['against_tar', 'beside_trees', 'chains', 'confirm', 'increments', 'index', 'live', 'memory',
+                'moved_target', 'names', 'other_cluster', 'other_users', 'outage', 'progress',
+                'restore_edges', 'settings', 'snapshots', 'truncated', 'zeroed']
   test('backup_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system',
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach
