@@ -14,6 +14,7 @@
 #include "client/overlay/overlay.h"
 
 #include "base/quote.h"
+#include "fs/core/store/keys.h"
 #include "fs/core/store/report_decode.h"
 #include "rules/key.h"
 #include "vfs/pax.h"
@@ -165,6 +166,28 @@ static void prepare_label(struct store_client *client, const struct backup_reque
     buf_free(&text);
 }
 
+/* Counts a failure if the directory has left its path during a backup of the current files. It may
+ * be in the trash, where its files were deleted before they were read. */
+static void require_same_top(struct copier *copier, const struct vfs_node *top)
+{
+    struct reply now = {0};
+    if (*copier->directory == '\0' || remote_is_past(copier->io->remote) ||
+        !copier_can_continue(copier))
+        return;
+    overlay_stat_top(copier->io, &now);
+    int error = store_io_wait(copier->io, &now);
+    struct toystore_op before = vfs_node_identity(top).file;
+    struct toystore_op after = error == 0 ? vfs_node_identity(now.node).file : before;
+    if (error < 0 || !op_equal(&before, &after)) {
+        report_path(copier->directory,
+                    error == 0 || error == -ENOENT || error == -ENOTDIR
+                        ? "was renamed or removed during the backup, so files may be missing"
+                        : now.why);
+        copier->failures++;
+    }
+    reply_clear(&now);
+}
+
 static int write_archive(struct store_client *client, const struct backup_request *request,
                          struct tar_output *output, bool *ret_written)
 {
@@ -187,6 +210,7 @@ static int write_archive(struct store_client *client, const struct backup_reques
         overlay_announce(&io);
         prepare_label(client, request, &copier, top.node, &settings);
         passes_run(&copier, top.node);
+        require_same_top(&copier, top.node);
     }
     settings_free(&settings);
     if (spill_has_failed())

@@ -189,6 +189,16 @@ def never_listed():
     assert b'precious' in contents_of(archive) or backup.returncode == 1 and b'/f: was renamed' in said, said
 
 
+def moved_into_the_trash():
+    """The nodes may delete the files of a removed tree before they are read."""
+    put('doomed/tree/image', b'A')
+    backup = start('-', 'doomed/tree')
+    backup.stdout.read(4096)
+    assert trees.toystore('rm', '-r', '--no-wait', 'doomed').returncode == 0
+    said = backup.communicate()[1]
+    assert backup.returncode == 1 and b'doomed/tree: was renamed or removed' in said, said
+
+
 def busy_without_renames():
     """Files that are created, replaced and deleted all the time do not fail a backup."""
     top = mount + b'/busy'
@@ -213,5 +223,6 @@ def busy_without_renames():
 
 
 for case in (overwritten_in_a_pipe, removed_in_a_pipe, overwritten_in_a_file, renamed_during_the_copy,
-             renamed_all_the_time, edited_and_away_for_a_while, never_listed, busy_without_renames):
+             renamed_all_the_time, edited_and_away_for_a_while, never_listed, busy_without_renames,
+             moved_into_the_trash):
     case()
