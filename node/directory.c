@@ -32,7 +32,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FIRST_FORMAT = 1, DIRECTORY_FORMAT = 4 };
+enum { FIRST_FORMAT = 1, DIRECTORY_FORMAT = 5 };
 enum { HOLDER_WAIT_MS = 10000, STOPPING_HOLDER_WAIT_MS = 300000, HOLDER_PAUSE_MS = 50 };
 
 /* Like mkdir -p; the last directory is the node's alone. */
@@ -201,7 +201,8 @@ static int claim(const struct toystore_config *config, const char *store, char *
 /* These pairs are released, and must not change. */
 static unsigned format_of_protocol(unsigned version)
 {
-    static const unsigned first_version[DIRECTORY_FORMAT + 1] = {[2] = 6, [3] = 7, [4] = 8};
+    static const unsigned first_version[DIRECTORY_FORMAT + 1] = {
+        [2] = 6, [3] = 7, [4] = 8, [5] = 9};
     unsigned format = DIRECTORY_FORMAT;
     while (version < first_version[format])
         format--;

@@ -12,12 +12,12 @@
  * field more at the end of every message. */
 #ifndef PROTOCOL_LOW
 #define PROTOCOL_LOW  1
-#define PROTOCOL_HIGH 8
+#define PROTOCOL_HIGH 9
 #endif
 enum {
     PROTOCOL_VERSION_LOW = PROTOCOL_LOW,
     PROTOCOL_VERSION_HIGH = PROTOCOL_HIGH,
-    PROTOCOL_TAIL = PROTOCOL_HIGH > 8 ? PROTOCOL_HIGH - 8 : 0
+    PROTOCOL_TAIL = PROTOCOL_HIGH > 9 ? PROTOCOL_HIGH - 9 : 0
 };
 /* The version that allows it: PROTOCOL_LINKS and so on. */
 enum protocol_allows {

@@ -25,7 +25,7 @@ versioned_deps = [node_deps, msgpack.partial_dependency(includes: true, compile_
 # Nodes of versions to come: one that still speaks the present one, and one that does not.
 other_versions = []
 foreach name, speaks : {'toystored_old': [1, 1], 'toystored_previous': [1, 7],
-                        'toystored_next': [1, 9], 'toystored_after_next': [10, 10]}
+                        'toystored_next': [1, 10], 'toystored_after_next': [11, 11]}
   program = executable(name, versioned, objects: toystored_objects, build_by_default: plain,
     include_directories: include, link_with: http_libs + node_libs, dependencies: http_deps + versioned_deps,
     c_args: ['-DPROTOCOL_LOW=@0@'.format(speaks[0]), '-DPROTOCOL_HIGH=@0@'.format(speaks[1])])

@@ -54,7 +54,7 @@ back 1 k
 
 # A newer version.
 stop_node 1
-for known in FORMAT:1 CLUSTER:4; do
+for known in FORMAT:1 CLUSTER:5; do
     file=${known%:*} format=${known#*:}
     cp "$work/d1/$file" "$work/saved"
     sed -i "s/^\(toystore \|\)$format\$/\177/" "$work/d1/$file"

@@ -45,7 +45,7 @@ for role in client storing; do
     fi
     install_executable "$REAL"
     wait_for 30 hand_over m || fail "$role: no handover"
-    wait_for 60 has_protocol 8 || fail "$role: the version does not rise after the handover"
+    wait_for 60 has_protocol 9 || fail "$role: the version does not rise after the handover"
     unmount m
     stop_node 1
     rm -r "$work/d1"

@@ -45,5 +45,5 @@ start_node 3 --witness
 for i in 1 2 3; do wait_for 60 settled $i 3 && wait_for 60 has_format $i 4 || die "node $i is not upgraded"; done
 step upgraded
 stop_node 2
-timeout 60 "$old/toystored" --data "$work/d2" --host "$(host 2)" 2>"$work/refusal" && fail "the release opens format 4"
-grep -q 'made by a newer toystore, in format 4' "$work/refusal" || fail "its refusal: $(cat "$work/refusal")"
+timeout 60 "$old/toystored" --data "$work/d2" --host "$(host 2)" 2>"$work/refusal" && fail "the release opens format 5"
+grep -q 'made by a newer toystore, in format 5' "$work/refusal" || fail "its refusal: $(cat "$work/refusal")"

@@ -40,17 +40,17 @@ for at in 1 2 3; do check_keys "$at" before 10; done
 for ((n = 0; n <= last; n++)); do
     [ "$(cat "$work/m/w/$n")" = "value of w/$n" ] || fail "w/$n is not what was written"
 done
-ts 1 status | grep -q 'm .*speaks no newer version than 8' || fail "status does not say who holds up 9"
-[ "$(ts 1 status --json | json_number protocol)" = 8 ] || fail "the mount is left behind"
+ts 1 status | grep -q 'm .*speaks no newer version than 9' || fail "status does not say who holds up 10"
+[ "$(ts 1 status --json | json_number protocol)" = 9 ] || fail "the mount is left behind"
 
 # One that speaks neither.
 TOYSTORED=$after_next start_node 5 --seed "$(host 1)"
-wait_for 10 grep -q 'protocol versions 8 to 9, but the connecting toystore 10 to 10' "$work/n5.log" ||
+wait_for 10 grep -q 'protocol versions 9 to 10, but the connecting toystore 11 to 11' "$work/n5.log" ||
     fail "the newcomer does not say what is wrong"
-wait_for 10 grep -q 'refused a Hello from .*: this node supports protocol versions 8 to 9' "$work/n1.log" ||
+wait_for 10 grep -q 'refused a Hello from .*: this node supports protocol versions 9 to 10' "$work/n1.log" ||
     fail "the member does not say what is wrong"
 ts 1 members --json | grep -q '"n5"' && fail "a node that nobody can talk to became a member"
 ts 5 members 2>"$work/refusal" && fail "the command line talks to what it cannot understand"
-grep -q 'protocol versions 10 to 10, but the connecting toystore 1 to 8' "$work/refusal" ||
+grep -q 'protocol versions 11 to 11, but the connecting toystore 1 to 9' "$work/refusal" ||
     fail "the command line does not say what is wrong: $(cat "$work/refusal")"
 check_keys 1 before 10

@@ -13,9 +13,12 @@ foreach protocol : ['5', '6', '7', '8']
   test('upgrade_release_' + protocol, bash, args: [files('release.sh'), protocol], suite: 'system', timeout: 600,
        priority: 1, env: system_env)
 endforeach
-foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'rollback_kept_chunks', 'rollback_lost_file',
-                'rollback_mount', 'old_reports']
+foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'old_reports']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
+endforeach
+# These rely on what protocol version 7 lacks.
+foreach name : ['rollback_kept_chunks', 'rollback_lost_file', 'rollback_mount']
+  test(name, bash, args: [files(name + '.sh'), '7'], suite: 'system', timeout: 600, env: system_env)
 endforeach
 test('rollback_mount_8', bash, args: [files('rollback_mount.sh'), '8'], suite: 'system', timeout: 600, env: system_env)
 test('old_export', bash, args: [files('old_export.sh')], suite: 'system', timeout: 600, env: system_env, depends: oom_shift)

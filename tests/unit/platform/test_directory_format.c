@@ -40,7 +40,9 @@ static void each_version_has_its_format(void **state)
     expect_format(2, 7, 3);
     expect_format(1, 8, 4);
     expect_format(3, 8, 4);
-    assert_int_equal(PROTOCOL_VERSION_HIGH, 8); /* a new version needs its format */
+    expect_format(1, 9, 5);
+    expect_format(4, 9, 5);
+    assert_int_equal(PROTOCOL_VERSION_HIGH, 9); /* a new version needs its format */
 }
 
 static void a_format_never_falls(void **state)
