@@ -76,6 +76,7 @@ fs_names = [
   'core/requests/fs.c',
   'core/requests/fsync.c',
   'core/requests/holes.c',
+  'core/requests/deferred.c',
   'core/requests/leftover_sweep.c',
   'core/requests/link.c',
   'core/requests/lock.c',

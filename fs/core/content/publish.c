@@ -126,6 +126,43 @@ void content_publish_later(struct content *content, unsigned ms)
     content->timer = face->after(face->arg, ms, publish_due, content);
 }
 
+void content_defer_close(struct content *content)
+{
+    content->closed = content->logged;
+    content_publish_later(content, EMPTY_DELAY_MS);
+}
+
+struct close_wait {
+    struct content *content;
+    uint64_t closed;
+    waitq_fn *done;
+    void *arg;
+};
+
+static void close_wait_on_due(void *arg)
+{
+    struct close_wait wait = *(struct close_wait *)arg;
+    free(arg);
+    if (wait.content->published < wait.closed)
+        content_publish(wait.content, wait.done, wait.arg);
+    else
+        wait.done(wait.arg, 0);
+    content_unref(wait.content);
+}
+
+/* An earlier publication would show an empty file where a program is about to write its output. */
+bool content_wait_deferred_close(struct content *content, waitq_fn *done, void *arg)
+{
+    if (content->published >= content->closed || content->held)
+        return false;
+    uint64_t now_ns = fs_now_ns(content->fs);
+    uint64_t left_ns = content->timer ? content->timer_ns - min_u64(content->timer_ns, now_ns) : 0;
+    struct close_wait wait = {content_ref(content), content->closed, done, arg};
+    fs_pause(content->fs, (unsigned)min_u64(left_ns / 1000000, EMPTY_DELAY_MS), close_wait_on_due,
+             base_copy(&wait, sizeof wait));
+    return true;
+}
+
 void content_publish_attributes(struct content *content, waitq_fn *done, void *arg)
 {
     if (!content->replacing || !content_dirty(content)) {

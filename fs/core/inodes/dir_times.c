@@ -241,6 +241,19 @@ void dir_times_flush(struct fs *fs)
             update_start_now(update);
 }
 
+size_t dir_times_flush_and_wait(struct fs *fs, void (*done)(void *arg, int error), void *arg)
+{
+    size_t count = 0;
+    dir_times_flush(fs);
+    MAP_VALUES (struct times_update, update, &fs->inodes->touched) {
+        if (update->in_flight > 0) {
+            waitq_add(&update->waiters, done, arg);
+            count++;
+        }
+    }
+    return count;
+}
+
 bool dir_times_are_pending(const struct fs *fs)
 {
     MAP_VALUES (const struct times_update, update, &fs->inodes->touched)

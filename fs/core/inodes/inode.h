@@ -441,6 +441,9 @@ void dir_times_put_now(struct fs *fs, struct slice directory);
 void dir_times_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                     void *arg);
 void dir_times_flush(struct fs *fs); /* puts all pending updates now */
+/* Like dir_times_flush(), and returns the number of directories with a put in flight. Calls `done`
+ * once for each of them when its puts have ended, never before returning. */
+size_t dir_times_flush_and_wait(struct fs *fs, void (*done)(void *arg, int error), void *arg);
 void dir_times_free(struct fs *fs);
 
 /* ---- inodes/parent.c: effects of an entry on its directory, and the reverse ---- */

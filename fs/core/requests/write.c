@@ -513,7 +513,7 @@ void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done,
         return;
     }
     if (compat_note_flush(handle, thread)) {
-        content_publish_later(content, EMPTY_DELAY_MS);
+        content_defer_close(content);
         answer_ok(done, arg);
         return;
     }

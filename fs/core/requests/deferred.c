@@ -1,0 +1,80 @@
+/* deferred: see deferred.h. In each file system the files come first, because the publication of a
+ * new file can change the times of its directory. Every wait is for a pause or a request of that
+ * file system, which is therefore not freed meanwhile. */
+#include "fs/core/requests/deferred.h"
+
+#include "fs/core/content/content.h"
+#include "fs/core/inodes/inode.h"
+#include "fs/core/store/leftovers.h"
+
+#include <stdlib.h>
+
+struct process_wait {
+    struct fs *fs;
+    size_t pending; /* file systems */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+struct fs_wait {
+    struct process_wait *process;
+    struct fs *fs;
+    size_t pending; /* files, and then directories */
+};
+
+static void process_count_down(struct process_wait *process)
+{
+    if (--process->pending > 0)
+        return;
+    process->done(process->arg);
+    free(process);
+}
+
+static void fs_on_directory(void *arg, int error)
+{
+    struct fs_wait *wait = arg;
+    (void)error;
+    if (--wait->pending > 0)
+        return;
+    process_count_down(wait->process);
+    free(wait);
+}
+
+static void fs_on_file(void *arg, int error)
+{
+    struct fs_wait *wait = arg;
+    (void)error; /* reported to the writers, or as a loss */
+    if (--wait->pending > 0)
+        return;
+    wait->pending = 1 + dir_times_flush_and_wait(wait->fs, fs_on_directory, wait);
+    fs_on_directory(wait, 0);
+}
+
+static void fs_begin(struct process_wait *process, struct fs *fs)
+{
+    struct fs_wait *wait = base_alloc(sizeof *wait);
+    *wait = (struct fs_wait){.process = process, .fs = fs, .pending = 1};
+    process->pending++;
+    LIST_ITEMS (struct content, content, &fs->contents->all, link)
+        wait->pending += content_wait_deferred_close(content, fs_on_file, wait);
+    fs_on_file(wait, 0);
+}
+
+static void process_begin(void *arg)
+{
+    struct process_wait *process = arg;
+    struct leftovers *leftovers = process->fs->face.leftovers;
+    if (leftovers == NULL)
+        fs_begin(process, process->fs);
+    else
+        LIST_ITEMS (struct fs, fs, &leftovers->file_systems, sibling)
+            fs_begin(process, fs);
+    process_count_down(process);
+}
+
+void deferred_publish(struct fs *fs, void (*done)(void *arg), void *arg)
+{
+    struct process_wait *process = base_alloc(sizeof *process);
+    *process = (struct process_wait){.fs = fs, .pending = 1, .done = done, .arg = arg};
+    fs_pause(fs, 0, process_begin, process);
+}

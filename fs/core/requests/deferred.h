@@ -1,0 +1,14 @@
+/* deferred: publishes the changes that a file system has acknowledged but put off, so that a
+ * snapshot has them (PROTOCOL 12, "Deferred changes"). These are files whose close did not wait,
+ * and the times of directories. */
+#ifndef TOYSTORE_FS_REQUESTS_DEFERRED_H
+#define TOYSTORE_FS_REQUESTS_DEFERRED_H
+
+struct fs;
+
+/* Calls `done` once the changes that `fs` and the other file systems of its process have deferred
+ * so far are published, or have failed. Later changes do not delay it. Calls `done` exactly once,
+ * never before returning. */
+void deferred_publish(struct fs *fs, void (*done)(void *arg), void *arg);
+
+#endif
