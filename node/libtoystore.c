@@ -13,6 +13,7 @@
 #include "node_thread.h"
 #include "options.h"
 
+#include "fs/core/requests/deferred.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/leftover_sweep.h"
 #include "secret/secrets.h"
@@ -99,6 +100,12 @@ static void on_file_request(void *arg, const struct toystore_request *request,
     simple_change(&face, request, done, done_arg);
 }
 
+static void on_publish(void *arg, void (*done)(void *done_arg), void *done_arg)
+{
+    struct toystore *node = arg;
+    deferred_publish(node->sweep->fs, done, done_arg);
+}
+
 static bool has_cleanups(void *sweep)
 {
     return leftover_sweep_has_cleanups(sweep);
@@ -132,6 +139,7 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
                                        .ready = on_ready,
                                        .unnamed = on_unnamed,
                                        .file_request = on_file_request,
+                                       .publish = on_publish,
                                        .changed = on_changed,
                                        .arg = node};
     int status = node_open(config, more, &callbacks, &node->driver, error, error_size);

@@ -305,6 +305,7 @@ core_names = [
   'core/check/views.c',
   'core/history/barrier.c',
   'core/history/barrier_serve.c',
+  'core/history/deferred.c',
   'core/history/audit.c',
   'core/history/audit_compare.c',
   'core/history/audit_round.c',

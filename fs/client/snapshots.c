@@ -1,7 +1,8 @@
 /* Lists, takes and holds snapshots; see snapshots.h.
  *
- * The node takes an instant snapshot. If it falls back to the next full minute, or the cluster
- * still has protocol version 4, the command says so and waits until that minute is listed. */
+ * The node takes an instant snapshot, or records one a few seconds ahead if a storage node is
+ * absent. The command waits until it is listed. If the node falls back to the next full minute, or
+ * the cluster still has protocol version 4, the command says so first. */
 #include "client/snapshots.h"
 
 #include "client/snapshot_settings.h"
@@ -138,7 +139,7 @@ static bool wait_until_listed(struct store_client *client, struct taken *taken,
             waiting_end();
             return listed;
         }
-        if (is_late) /* until then, the line above has explained the wait */
+        if (is_late) /* until then, the wait is short or the line above has explained it */
             waiting_for("enough storage nodes to seal the snapshot of %s UTC, and to make it "
                         "durable; see toystore status",
                         ret_text);

@@ -18,7 +18,7 @@ int snapshots_print_failure(enum toystore_status status, const char *text);
  * read from it. Returns false after printing the cause and setting client->exit_status. */
 bool snapshot_hold_and_switch(struct store_client *client, uint64_t time_us);
 /* Takes an unnamed snapshot of now, holds it until the command ends, and switches the remote to it.
- * If a storage node does not answer, prints that and waits for the next full minute. Returns false
+ * If the node falls back to the next full minute, prints the cause and waits. Returns false
  * with the reason in `why`, which is empty if history is off. */
 bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size);
 

@@ -85,6 +85,18 @@ static void file_request_action(struct driver *driver, const struct action *acti
                                  request);
 }
 
+static void publish_on_done(void *arg)
+{
+    file_request_on_result(arg, NULL);
+}
+
+static void publish_action(struct driver *driver, const struct action *action)
+{
+    struct file_request request = {driver, action->resume};
+    driver->options.publish(driver->options.arg, publish_on_done,
+                            base_copy(&request, sizeof request));
+}
+
 static void carry_out(struct driver *driver, struct action *action)
 {
     const struct driver_options *options = &driver->options;
@@ -140,6 +152,9 @@ static void carry_out(struct driver *driver, struct action *action)
             struct toystore_op file = op_to_public(action->file);
             options->unnamed(options->arg, &file, blob_slice(action->key));
         }
+        break;
+    case ACTION_PUBLISH:
+        publish_action(driver, action);
         break;
     case ACTION_FILE_REQUEST:
         file_request_action(driver, action);

@@ -44,6 +44,8 @@ struct driver_options {
     /* Carries out a simple put or delete with the file layer; `done` once, never from inside. */
     void (*file_request)(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                          void *done_arg);
+    /* Publishes the changes that the file layer has deferred; `done` once, never from inside. */
+    void (*publish)(void *arg, void (*done)(void *done_arg), void *done_arg);
     /* Somebody else has changed something in a directory that is followed. */
     void (*changed)(void *arg, const struct toystore_changed *changed);
     void *arg;

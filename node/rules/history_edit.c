@@ -165,9 +165,42 @@ static void add_automatic(struct history_settings *settings, uint64_t at_us)
         snapshot->previous_us = previous_us;
 }
 
+static bool is_awaited_second(const struct history_settings *settings,
+                              const struct snapshot *snapshot)
+{
+    return snapshot->state == SNAPSHOT_AWAITED && settings->minute_us != 0 &&
+           snapshot->at_us % settings->minute_us != 0;
+}
+
+uint64_t history_awaited_second(const struct history_settings *settings, uint64_t until_us)
+{
+    uint64_t at_us = 0;
+    for (size_t i = 0; i < settings->snapshot_count && settings->snapshots[i].at_us <= until_us;
+         i++)
+        if (is_awaited_second(settings, &settings->snapshots[i]))
+            at_us = settings->snapshots[i].at_us;
+    return at_us;
+}
+
+bool history_list_seconds(struct history_settings *settings, uint64_t sealed_us, uint64_t wall_us)
+{
+    bool has_listed = false;
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        struct snapshot *snapshot = &settings->snapshots[i];
+        if (!is_awaited_second(settings, snapshot) || snapshot->at_us > sealed_us)
+            continue;
+        if (snapshot->time_us > wall_us) /* the stamps were ahead of the clock */
+            snapshot->time_us = history_list_free_label(settings, wall_us);
+        snapshot->state = SNAPSHOT_SEALED;
+        has_listed = true;
+    }
+    return has_listed;
+}
+
 static void list_sealed(struct history_settings *settings, uint64_t sealed_us, uint64_t wall_us)
 {
     uint64_t minute_us = settings->minute_us;
+    history_list_seconds(settings, sealed_us, wall_us);
     for (size_t i = 0; i < settings->snapshot_count; i++) {
         struct snapshot *snapshot = &settings->snapshots[i];
         if (snapshot->state != SNAPSHOT_AWAITED || snapshot->at_us > sealed_us)

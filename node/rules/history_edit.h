@@ -2,9 +2,9 @@
  * caller reads the record, calls history_begin_edit(), applies a function and writes the record
  * back with a conditional put.
  *
- * Invariant: a snapshot is only ever added after closed_us, and either at a full minute or at a
- * time that all storage nodes have confirmed. Nodes with older settings therefore keep its
- * versions. */
+ * Invariant: a snapshot is only ever listed for a time that was after closed_us when it was added:
+ * a full minute, a full second beyond the horizon of all older settings, or a time that all storage
+ * nodes have confirmed. Nodes with older settings therefore keep its versions. */
 #ifndef TOYSTORE_RULES_HISTORY_EDIT_H
 #define TOYSTORE_RULES_HISTORY_EDIT_H
 
@@ -62,6 +62,11 @@ bool history_is_behind(const struct history_settings *settings, uint64_t wall_us
  * holds. Returns false if there was nothing to do. */
 bool history_advance(struct history_settings *settings, const struct history_clocks *clocks);
 
+/* Returns the last awaited second up to the logical time `until_us`, or 0. */
+uint64_t history_awaited_second(const struct history_settings *settings, uint64_t until_us);
+/* Lists the awaited seconds up to `sealed_us`. Returns false if there are none. */
+bool history_list_seconds(struct history_settings *settings, uint64_t sealed_us, uint64_t wall_us);
+
 /* ---- named snapshots and holds ---- */
 
 /* A name, or a hold if `name` is empty. */
@@ -77,15 +82,26 @@ bool history_name_is_valid(struct slice name);
 /* Returns an awaited snapshot for the first full minute after the logical time `after_us` that
  * every node keeps versions for. It does not add the snapshot. */
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us);
+/* Returns a snapshot for a full second that is at least `lead_us` beyond the horizon of a read at
+ * the logical time `now_us`, or else an awaited second after `now_us` that is not much later. A
+ * name and a hold never share one, because releasing the name would end the hold. It does not add
+ * the snapshot. */
+struct snapshot history_next_second(const struct history_settings *settings,
+                                    const struct snapshot_owner *owner, uint64_t now_us,
+                                    uint64_t lead_us);
 /* Checks whether history_add() would find room for one more snapshot. */
 enum history_refusal history_check_add(const struct history_settings *settings,
                                        const struct snapshot_owner *owner);
-/* Adds `snapshot`, which is not sealed yet, as a complete one, or shares the awaited minute that
- * has its time. */
+/* Adds `snapshot`, which is not sealed yet, as a complete one, or shares the awaited one that has
+ * its time. */
 enum history_refusal history_add(struct history_settings *settings,
                                  const struct snapshot_owner *owner, struct snapshot snapshot);
 /* Marks the confirmed snapshot at `at_us` as sealed, which makes it listed and readable. */
 enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us);
+/* Marks the confirmed snapshot at `at_us` as awaited, which leaves it to the keeper. Refuses unless
+ * `owner` still has it: after a release, another node may have recorded the same second. */
+enum history_refusal history_await(struct history_settings *settings,
+                                   const struct snapshot_owner *owner, uint64_t at_us);
 /* Removes a snapshot with its names and holds. */
 void history_remove(struct history_settings *settings, uint64_t at_us);
 /* Removes a snapshot name. With its last name, a snapshot loses its holds too, and is removed

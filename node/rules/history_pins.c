@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 enum {
+    SHARED_LATER_S = 2, /* a request rather waits this much longer than take a second of its own */
     HOLD_MINUTES = 10,
     UNDO_MINUTES = 24 * 60 + 1,
     UNDO_LEAVES_FREE = 16, /* snapshots, for backups, mirrors and names */
@@ -38,6 +39,29 @@ struct snapshot history_next_minute(const struct history_settings *settings, uin
     uint64_t at_us = (last_us / settings->minute_us + 1) * settings->minute_us;
     return (struct snapshot){
         .at_us = at_us, .time_us = minus(at_us, settings->offset_us), .state = SNAPSHOT_AWAITED};
+}
+
+struct snapshot history_next_second(const struct history_settings *settings,
+                                    const struct snapshot_owner *owner, uint64_t now_us,
+                                    uint64_t lead_us)
+{
+    /* Until from_us, a node may believe that history is off. */
+    uint64_t last_us =
+        max_u64(max_u64(now_us, settings->closed_us) + RETENTION_HORIZON_US + lead_us,
+                minus(settings->from_us, 1));
+    uint64_t at_us = (last_us / RETENTION_SECOND_US + 1) * RETENTION_SECOND_US;
+    for (uint64_t shared_us = history_awaited_second(settings, UINT64_MAX);
+         shared_us > max_u64(now_us, settings->closed_us);
+         shared_us = history_awaited_second(settings, shared_us - 1))
+        if (shared_us <= at_us + SHARED_LATER_S * SECOND_US &&
+            history_is_named(settings, shared_us) == (owner->name[0] != '\0'))
+            return *history_find_at(settings, shared_us);
+    if (at_us % settings->minute_us == 0) /* a minute is sealed only after a grace period */
+        at_us += RETENTION_SECOND_US;
+    while (history_find_at(settings, at_us) != NULL)
+        at_us += RETENTION_SECOND_US;
+    return (struct snapshot){
+        .at_us = at_us, .time_us = minus(at_us, settings->offset_us), .state = SNAPSHOT_CONFIRMED};
 }
 
 enum history_refusal history_check_add(const struct history_settings *settings,
@@ -93,13 +117,39 @@ enum history_refusal history_add(struct history_settings *settings,
     return HISTORY_DONE;
 }
 
-enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us)
+static enum history_refusal set_state(struct history_settings *settings, uint64_t at_us,
+                                      enum snapshot_state state)
 {
     struct snapshot *snapshot = history_list_find(settings, at_us);
     if (snapshot == NULL)
         return HISTORY_NO_SUCH_SNAPSHOT;
-    snapshot->state = SNAPSHOT_SEALED;
+    snapshot->state = state;
     return HISTORY_DONE;
+}
+
+enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us)
+{
+    return set_state(settings, at_us, SNAPSHOT_SEALED);
+}
+
+static bool owns(const struct history_settings *settings, const struct snapshot_owner *owner,
+                 uint64_t at_us)
+{
+    const struct snapshot_name *name = history_find_name(settings, owner->name);
+    if (owner->name[0] != '\0')
+        return name != NULL && name->at_us == at_us;
+    for (size_t i = 0; i < settings->hold_count; i++)
+        if (settings->holds[i].at_us == at_us &&
+            session_compare(&settings->holds[i].holder, &owner->holder) == 0)
+            return true;
+    return false;
+}
+
+enum history_refusal history_await(struct history_settings *settings,
+                                   const struct snapshot_owner *owner, uint64_t at_us)
+{
+    return owns(settings, owner, at_us) ? set_state(settings, at_us, SNAPSHOT_AWAITED)
+                                        : HISTORY_NO_SUCH_SNAPSHOT;
 }
 
 enum history_refusal history_add_name(struct history_settings *settings, const char *name,
@@ -202,10 +252,5 @@ enum history_refusal history_hold_for_undo(struct history_settings *settings, ui
 
 bool history_is_undo_of(const struct history_settings *settings, uint64_t at_us, struct slice path)
 {
-    struct session holder = undo_holder(path);
-    for (size_t i = 0; i < settings->hold_count; i++)
-        if (settings->holds[i].at_us == at_us &&
-            session_compare(&settings->holds[i].holder, &holder) == 0)
-            return true;
-    return false;
+    return owns(settings, &(struct snapshot_owner){"", undo_holder(path)}, at_us);
 }

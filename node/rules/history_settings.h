@@ -30,8 +30,8 @@ enum {
 /* Stored: never renumber. */
 enum snapshot_state {
     SNAPSHOT_SEALED,    /* listed and readable */
-    SNAPSHOT_CONFIRMED, /* instant, and being sealed by the node that takes it */
-    SNAPSHOT_AWAITED    /* a full minute that is named or held, and sealed when it has passed */
+    SNAPSHOT_CONFIRMED, /* recorded by the node that takes it, which has yet to validate it */
+    SNAPSHOT_AWAITED    /* a full minute or second that the keeper seals when it has passed */
 };
 
 /* A snapshot exists as long as it is automatic, named or held. */

@@ -194,6 +194,30 @@ bool old_version_is_needed(const struct old_version_rules *rules, const struct r
            !is_forgotten(rules, past, end_us);
 }
 
+/* Shortens a list of more than PAST_VERSIONS_MAX entries at the cost of those that are kept only
+ * for seconds beyond the plan's horizon: neighbours among them merge into one gap. A node that
+ * cannot read the settings thus spoils no snapshot that it knows of. Returns the new count. */
+static size_t merge_beyond_horizon(const struct retention *plan, struct past *list, size_t count,
+                                   uint64_t last_end_us)
+{
+    if (count <= PAST_VERSIONS_MAX)
+        return count;
+    struct retention known = *plan;
+    size_t kept = 0;
+    bool follows_unknown = false;
+    known.horizon_us = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t end_us = end_of(list, count, i, last_end_us);
+        bool is_unknown = !retention_needs(&known, list[i].since_us, end_us, NULL);
+        if (is_unknown && follows_unknown && kept + count - i > PAST_VERSIONS_MAX)
+            list[kept - 1] = entry_without_value(list[kept - 1].since_us, PAST_GAP);
+        else
+            list[kept++] = list[i];
+        follows_unknown = is_unknown;
+    }
+    return kept;
+}
+
 /* Cuts the list to PAST_VERSIONS_MAX entries and returns the new count. Only a node that cannot
  * read the settings exceeds it. The oldest entries belong to listed snapshots, so the gap is made
  * among the newest. */
@@ -223,7 +247,8 @@ static void keep_needed(const struct old_version_rules *rules, struct past *list
             list[kept++] = list[i];
     }
     reg->past = list;
-    reg->past_count = limit_count(list, kept);
+    reg->past_count =
+        limit_count(list, merge_beyond_horizon(rules->plan, list, kept, reg->since_us));
 }
 
 static struct past *copy_list(struct arena *arena, const struct reg *reg, size_t more)

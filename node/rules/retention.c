@@ -45,6 +45,17 @@ static void widen(struct snapshot_span *span, uint64_t first_us, uint64_t last_u
     span->last_us = max_u64(span->last_us, last_us);
 }
 
+/* Widens the span by the multiples of `step_us` that are after `after_us` and in [from_us, to_us).
+ */
+static void widen_by_steps(struct snapshot_span *span, uint64_t step_us, uint64_t after_us,
+                           uint64_t from_us, uint64_t to_us)
+{
+    uint64_t open_us = max_u64(from_us, after_us + 1);
+    uint64_t last_us = (to_us - 1) / step_us * step_us;
+    if (last_us >= open_us)
+        widen(span, last_us - (last_us - open_us) / step_us * step_us, last_us);
+}
+
 static struct snapshot_span span_of(const struct retention *plan, enum shown_by shown_by,
                                     uint64_t from_us, uint64_t to_us)
 {
@@ -58,10 +69,10 @@ static struct snapshot_span span_of(const struct retention *plan, enum shown_by 
         widen(&span, plan->times[first], plan->times[end - 1]);
     if (plan->minute_us == 0 || to_us - 1 <= plan->closed_us)
         return span;
-    uint64_t open_us = max_u64(from_us, plan->closed_us + 1);
-    uint64_t last_us = (to_us - 1) / plan->minute_us * plan->minute_us;
-    if (last_us >= open_us)
-        widen(&span, last_us - (last_us - open_us) / plan->minute_us * plan->minute_us, last_us);
+    widen_by_steps(&span, plan->minute_us, plan->closed_us, from_us, to_us);
+    if (plan->horizon_us != 0)
+        widen_by_steps(&span, RETENTION_SECOND_US, max_u64(plan->horizon_us, plan->closed_us),
+                       from_us, to_us);
     return span;
 }
 

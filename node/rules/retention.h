@@ -1,11 +1,11 @@
 /* retention: decides whether a replaced version is still needed by a snapshot (PROTOCOL 12). Pure.
  *
  * A stale plan is safe, because it only keeps more: every snapshot that later settings can add is
- * either an open minute of the plan, or a time that the node has confirmed and added to it.
+ * an open minute of the plan, a full second beyond its *horizon*, or a time that the node has
+ * confirmed and added to it.
  *
- * A *transient* file is one that only *complete* snapshots show. Open minutes and confirmed times
- * count as complete, because later settings may make them so. A listed snapshot never becomes
- * complete. */
+ * A *transient* file is one that only *complete* snapshots show. All those times count as complete,
+ * because later settings may make them so. A listed snapshot never becomes complete. */
 #ifndef TOYSTORE_RULES_RETENTION_H
 #define TOYSTORE_RULES_RETENTION_H
 
@@ -15,6 +15,11 @@ enum {
     RETENTION_CONFIRMED_MAX = 16, /* instant snapshots under way, as one node has confirmed them */
     RETENTION_TIMES_MAX = PAST_VERSIONS_MAX + RETENTION_CONFIRMED_MAX
 };
+
+#define RETENTION_SECOND_US 1000000ULL
+/* A plan's horizon is this far after the logical clock that its read of the settings has carried.
+ * All nodes of a cluster must agree on it. */
+#define RETENTION_HORIZON_US 3000000ULL
 
 /* The FILEID of a transient file has this above the 40 bits of its counter. */
 #define FILE_TRANSIENT (1ULL << 55)
@@ -46,6 +51,7 @@ struct retention {
     bool known;
     uint64_t minute_us;                   /* 0: history is off */
     uint64_t closed_us;                   /* every later full minute may still become a snapshot */
+    uint64_t horizon_us;                  /* every later full second may be one; 0: none may */
     uint64_t times[RETENTION_TIMES_MAX];  /* of snapshots, ascending */
     bool incomplete[RETENTION_TIMES_MAX]; /* for each of `times` */
     size_t time_count;

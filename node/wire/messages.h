@@ -84,7 +84,7 @@ enum seal_step {
     SEAL_CONFIRM,       /* keep versions for a snapshot at `at_us`, which is still to come */
     SEAL_CANCEL,        /* that snapshot will not be taken */
     SEAL_FENCE_INSTANT, /* accept no more puts that are stamped at or before that time */
-    SEAL_FENCE_MINUTE,  /* the same for a full minute, which needs no confirmation */
+    SEAL_FENCE_MINUTE,  /* the same for a full minute or second, which needs no confirmation */
     SEAL_REFRESH        /* read the history settings, which have changed */
 };
 

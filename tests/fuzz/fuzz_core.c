@@ -143,6 +143,7 @@ static void act(struct world *world, struct action *action)
     case ACTION_MEMBER:
     case ACTION_UNNAMED:
     case ACTION_FILE_REQUEST:
+    case ACTION_PUBLISH:
     case ACTION_CHANGED:
     case ACTION_LOG:
         break;

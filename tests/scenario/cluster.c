@@ -56,6 +56,7 @@ struct test_node {
     unsigned far_us;        /* that its messages take more than others */
     uint64_t synced_at;     /* the end of the last one that was begun or is waited for */
     unsigned seek_us, seeks;
+    unsigned publication_us; /* see cluster_slow_publication() */
     unsigned slow_load_us, slow_scan_us; /* see cluster_slow_reads() */
     uint64_t seeks_end_us;
     struct batch undo; /* restores what the commits since the last sync have replaced */
@@ -448,6 +449,11 @@ static void load(unsigned node, const struct action *action, struct core_event *
                                     loaded, event);
 }
 
+void cluster_slow_publication(unsigned node, unsigned ms)
+{
+    cluster.nodes[node].publication_us = 1000 * ms;
+}
+
 void cluster_disk(unsigned node, unsigned ms)
 {
     cluster.nodes[node].sync_us = 1000ull * ms;
@@ -768,6 +774,10 @@ static void act(unsigned node, struct action *action)
     case ACTION_SCRATCH:
         if (scratch_model_act(&cluster.nodes[node].scratch, action))
             deliver(node, EVENT_SCRATCH, 10)->resume = action->resume;
+        break;
+    case ACTION_PUBLISH:
+        deliver(node, EVENT_FILE_RESULT, 10 + cluster.nodes[node].publication_us)->resume =
+            action->resume;
         break;
     case ACTION_PURGE:
         deliver(node, EVENT_PURGED, 10)->resume = action->resume;

@@ -66,6 +66,8 @@ void cluster_on_unnamed(cluster_unnamed_fn *unnamed);
 typedef void cluster_file_request_fn(unsigned node, const struct toystore_request *request,
                                      toystore_done_fn *done, void *arg);
 void cluster_on_file_request(cluster_file_request_fn *file_request);
+/* From now on the node's file layer needs so long to publish its deferred changes. */
+void cluster_slow_publication(unsigned node, unsigned ms);
 /* What a node is told that others have changed. */
 typedef void cluster_changed_fn(unsigned node, const struct toystore_changed *changed);
 void cluster_on_changed(cluster_changed_fn *changed);

@@ -238,6 +238,8 @@ static enum toystore_status chunk(enum toystore_request_type type, bool deletes)
 static void a_deleted_chunk_stays_as_long_as_a_moment_needs_it(void **state)
 {
     (void)state;
+    cluster_put(0, "k", "advances the clock, and the replicas' horizons");
+    cluster_run_ms(10);
     chunk(TOYSTORE_STORE, false);
     chunk(TOYSTORE_STORE, true);
     assert_int_equal(chunk(TOYSTORE_FETCH, false), TOYSTORE_NOT_FOUND); /* no minute has seen it */

@@ -71,16 +71,16 @@ static void a_snapshot_is_instant_and_exact(void **state)
     assert_all_show(0, time_us, "before");
 }
 
-static void a_node_that_is_down_or_far_ahead_means_the_next_minute(void **state)
+static void a_node_that_is_down_or_far_ahead_means_a_later_time(void **state)
 {
     (void)state;
     put_all(0, "one");
     cluster_clock(1, 60000000);
-    uint64_t first_us = take_expecting(0, "ahead", false);
+    uint64_t first_us = take_expecting(0, "ahead", DUE_AT_A_MINUTE);
     cluster_clock(1, 0);
     put_all(0, "two");
     cluster_kill(2);
-    uint64_t second_us = take_expecting(0, "down", false);
+    uint64_t second_us = take_expecting(0, "down", DUE_AT_A_SECOND);
     put_all(0, "three");
     assert_all_show(1, first_us, "one");
     assert_all_show(1, second_us, "two");
@@ -150,7 +150,7 @@ static void a_node_that_missed_a_snapshot_returns_with_an_old_clock(void **state
     (void)state;
     put_all(0, "named");
     cluster_kill(2);
-    uint64_t time_us = take_expecting(0, "s", false);
+    uint64_t time_us = take_expecting(0, "s", DUE_AT_A_SECOND);
     cluster_kill(1);
     cluster_clock(2, -2 * HOUR_US);
     cluster_restart(2);
@@ -165,7 +165,7 @@ static void a_put_that_one_replica_missed_stays_in_the_snapshot(void **state)
     (void)state;
     cluster_kill(1);
     put_all(0, "acknowledged");
-    uint64_t time_us = take_expecting(0, "s", false);
+    uint64_t time_us = take_expecting(0, "s", DUE_AT_A_SECOND);
     cluster_kill(2);
     cluster_restart(1);
     cluster_run_ms(5000);
@@ -283,7 +283,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_new_cluster_lists_its_first_full_minute),
         TEST(a_snapshot_is_instant_and_exact),
-        TEST(a_node_that_is_down_or_far_ahead_means_the_next_minute),
+        TEST(a_node_that_is_down_or_far_ahead_means_a_later_time),
         TEST(a_joining_node_keeps_the_snapshots),
         TEST(a_staggered_restart_keeps_the_snapshots),
         TEST(wrong_clocks_change_no_snapshot),

@@ -189,6 +189,10 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
     case ACTION_FILE_REQUEST:
         movers_on_file_request(sim, node, action);
         break;
+    case ACTION_PUBLISH:
+        sim_at_node(sim, sim->now_us + 1, node_fire, node)->event =
+            (struct core_event){.type = EVENT_FILE_RESULT, .resume = action->resume};
+        break;
     case ACTION_MEMBER:
     case ACTION_UNNAMED:
     case ACTION_CHANGED:

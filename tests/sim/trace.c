@@ -22,7 +22,8 @@ static const char *const action_names[] = {
     [ACTION_REPLY] = "reply",       [ACTION_MEMBER] = "member",   [ACTION_READY] = "ready",
     [ACTION_LOG] = "log",           [ACTION_STOP] = "stop",       [ACTION_UNNAMED] = "unnamed",
     [ACTION_CHANGED] = "changed",   [ACTION_PURGE] = "purge",     [ACTION_BODY] = "body",
-    [ACTION_FILE_REQUEST] = "file request", [ACTION_WORK] = "work", [ACTION_SCRATCH] = "scratch"};
+    [ACTION_FILE_REQUEST] = "file request", [ACTION_WORK] = "work", [ACTION_SCRATCH] = "scratch",
+    [ACTION_PUBLISH] = "publish"};
 
 static void hash_u64(struct sim *sim, uint64_t value)
 {

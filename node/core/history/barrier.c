@@ -244,14 +244,15 @@ void barrier_begin(struct core *core, uint64_t at_us, barrier_done_fn *done)
                                 .count = count,
                                 .at_us = at_us,
                                 .done = done};
+    bool are_reachable = true;
     for (size_t i = 0; i < count; i++) {
         bool alive = members_alive(core, ids[i]);
+        are_reachable = are_reachable && alive && rpc_reachable(core, ids[i]);
         barrier->nodes[i] = (struct barrier_node){.id = ids[i], .flush = alive ? OPEN : SILENT};
         if (alive)
             ask_node(core, barrier, i, BARRIER_FLUSH, barrier_on_flushed);
     }
     free(ids);
-    timer_set_after_ms(core, &barrier->patience,
-                       count_flushes(barrier, SILENT) > 0 ? 0 : FLUSH_PATIENCE_MS,
+    timer_set_after_ms(core, &barrier->patience, are_reachable ? FLUSH_PATIENCE_MS : 0,
                        barrier_on_patience);
 }

@@ -10,6 +10,7 @@
 enum {
     POLL_S = 10,        /* less than HISTORY_OFF_TERM_US */
     POLL_CLIENT_S = 30, /* of a member that stores and holds nothing */
+    POLL_HORIZON_S = 2, /* less than RETENTION_HORIZON_US */
     POLL_RETRY_S = 1,
     SWEEP_S = 5,
     TICKS_PER_MINUTE = 12, /* at least; and at least one a second */
@@ -103,6 +104,8 @@ static uint64_t poll_interval_us(const struct core *core)
     uint64_t interval_us = (active ? POLL_S : POLL_CLIENT_S) * SECOND_US;
     if (cache->loaded_by != cache->reads)
         return POLL_RETRY_S * SECOND_US;
+    if (settings_need_horizon(core))
+        interval_us = POLL_HORIZON_S * SECOND_US;
     /* Settings of protocol version 4 are changed without a word to the nodes. */
     if (cache->settings.minute_us != 0 && cache->settings.generation == 0)
         return min_u64(interval_us, cache->settings.minute_us / 2);
@@ -181,9 +184,7 @@ void history_on_view_changed(struct core *core)
 
 void history_on_step(struct core *core)
 {
-    uint64_t until_us = core->history->cache.off_until_us;
-    if (until_us != 0 && core->now_us >= until_us)
-        settings_plan(core);
+    settings_on_step(core);
     gaps_watch_losses(core);
 }
 

@@ -32,6 +32,8 @@ void history_ask(struct core *core, const struct toystore_request *request, uint
 /* Serves METHOD_SEAL: confirms, cancels or fences a snapshot time, or rereads the settings, and
  * replies. */
 void history_handle_seal(struct core *core, const struct rpc_request *request);
+/* Serves METHOD_PUBLISH: has this process publish the changes that it has deferred. */
+void history_handle_publish(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_BARRIER: flushes this node's disks, or verifies or releases its journal. */
 void history_handle_barrier(struct core *core, const struct rpc_request *request);
 /* Rereads the settings, then replies with the report "moments", which lists the snapshots. */

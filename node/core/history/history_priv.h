@@ -36,6 +36,9 @@ struct settings_cache {
     uint64_t asked_us, loaded_asked_us; /* monotonic: when the last read and that one began */
     uint64_t joined_at;                 /* `reads` when this node last entered a layout */
     uint64_t off_until_us;              /* monotonic; 0: the plan does not rely on "off" */
+    uint64_t asked_clock_us;            /* the logical clock that the last read has carried */
+    uint64_t horizon_us;                /* of `settings`; see struct retention */
+    bool asked_for_horizon;             /* the last read has advanced the clock first */
     bool reading;
     enum toystore_status status; /* of the last read */
     bool founds;                 /* this node has yet to write the first settings */
@@ -54,8 +57,13 @@ void settings_refresh(struct core *core, history_done_fn *done, uint64_t handle)
 const struct history_settings *settings_current(struct core *core);
 /* Returns true if no member has told this node of newer settings. */
 bool settings_are_newest(const struct core *core);
+/* Returns true if the plan's horizon should stay ahead of the clock, because this node has recent
+ * writes that may be replaced soon. Older versions are kept for a minute's snapshot anyway. */
+bool settings_need_horizon(const struct core *core);
 /* Rebuilds core->retention from the cache. */
 void settings_plan(struct core *core);
+/* Keeps the plan right as time passes, and renews the horizon at the first write after a pause. */
+void settings_on_step(struct core *core);
 /* Stores `settings`, on the condition that the stored version is still the cached one. */
 void settings_put(struct core *core, const struct history_settings *settings, ask_done_fn *done,
                   uint64_t handle);
@@ -157,14 +165,18 @@ void history_call_value(struct core *core, struct history_call *call, struct sli
 void snapshot_read(struct core *core, struct history_call *call,
                    const struct toystore_request *request);
 
-/* ---- take.c ---- */
+/* ---- take.c, deferred.c ---- */
 
 struct takes {
     struct list queue;
+    void (*on_published)(struct core *core); /* see deferred_publish_all() */
 };
 
 void take_snapshot(struct core *core, struct history_call *call, struct slice name, uint64_t conn);
 void takes_free(struct takes *takes);
+/* Has all live members publish their deferred changes. Calls `done` once, never before it returns,
+ * also if a member does not answer. One call may run at a time. */
+void deferred_publish_all(struct core *core, void (*done)(struct core *core));
 
 /* ---- holds.c ---- */
 
@@ -190,7 +202,9 @@ void holds_tick(struct core *core);
 
 struct keeper {
     bool busy;
-    uint64_t next_us; /* monotonic: no attempt begins earlier */
+    uint64_t next_us;   /* monotonic: no attempt begins earlier */
+    uint64_t second_us; /* the awaited second that is being sealed; 0: a minute is */
+    uint32_t layout;    /* the newest when all nodes were asked to read the settings */
     struct history_clocks clocks;
     struct stoppage stoppage; /* of the last attempt, while a minute waits to be sealed */
 };

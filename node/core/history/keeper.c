@@ -2,7 +2,8 @@
  * expires old snapshots, and moves the logical clock after a wall clock was wrong (PROTOCOL 12).
  *
  * The first live storage node does this shortly after the minute. The others follow at intervals if
- * the minute is still open. Two at once do no harm, because the put is conditional. */
+ * the minute is still open. Two at once do no harm, because the put is conditional.
+ * An awaited second, which was asked for while a node was absent, is sealed in the same way. */
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
@@ -33,6 +34,8 @@ static bool advance(struct core *core, uint64_t handle, struct history_settings 
     (void)handle;
     clocks->wall_us = core_cluster_us(core);
     clocks->aged_us = min_u64(history->cache.aged_us, clocks->wall_us);
+    if (history->keeper.second_us != 0 && clocks->sealed_us != 0)
+        return history_list_seconds(settings, clocks->sealed_us, clocks->wall_us);
     bool converts = history->cache.settings.generation == 0 && settings->minute_us != 0;
     return history_advance(settings, clocks) || converts;
 }
@@ -81,6 +84,38 @@ static void keeper_on_fenced(struct core *core, uint64_t at_us, const struct rpc
         keeper_on_durable(core, at_us, NULL);
 }
 
+/* History that is switched on begins only when no node can believe any more that it is off. That is
+ * so early if all of them have read the settings since. */
+static bool begin_now(struct core *core, uint64_t from_us, struct history_settings *settings)
+{
+    if (settings->from_us != from_us)
+        return false;
+    settings->from_us = min_u64(from_us, snapshot_clock_latest_us(core) + 1);
+    return settings->from_us != from_us;
+}
+
+static void keeper_on_refreshed(struct core *core, uint64_t from_us,
+                                const struct rpc_answer *answers, size_t count)
+{
+    struct seal_outcome outcome = seal_evaluate(core, answers, count);
+    core->history->keeper.clocks = (struct history_clocks){0};
+    if (outcome.done == count && outcome.layout == core->history->keeper.layout)
+        settings_update(core, begin_now, keeper_on_updated, from_us);
+    else
+        keeper_on_updated(core, 0, TOYSTORE_UNAVAILABLE);
+}
+
+static void keeper_hasten_beginning(struct core *core, uint64_t from_us)
+{
+    struct keeper *keeper = &core->history->keeper;
+    if (from_us <= snapshot_clock_latest_us(core) + SECOND_US || !keeper_is_first(core) ||
+        !protocol_allows(core, PROTOCOL_HORIZONS))
+        return;
+    keeper->busy = true;
+    keeper->layout = view_newest(core)->number;
+    seal_round(core, SEAL_REFRESH, 0, keeper_on_refreshed, from_us);
+}
+
 void keeper_tick(struct core *core)
 {
     struct keeper *keeper = &core->history->keeper;
@@ -95,8 +130,16 @@ void keeper_tick(struct core *core)
     bool overdue = now_us > settings->closed_us + minute_us + grace_us * (1 + 2 * rank(core));
     bool behind = keeper_is_first(core) && history_is_behind(settings, core_cluster_us(core),
                                                              core->snapshot_clock.marks.clock_us);
-    if (!overdue && !behind && settings->generation != 0) {
+    uint64_t clock_us = snapshot_clock_latest_us(core);
+    uint64_t second_us =
+        history_awaited_second(settings, clock_us - min_u64(clock_us, rank(core) * SECOND_US));
+    /* The later of the two times comes first. A sealed minute lists the seconds before it. */
+    keeper->second_us = !behind && (!overdue || second_us > at_us) ? second_us : 0;
+    if (keeper->second_us != 0) {
+        at_us = second_us;
+    } else if (!overdue && !behind && settings->generation != 0) {
         keeper->stoppage = (struct stoppage){STEP_NONE, {0}};
+        keeper_hasten_beginning(core, settings->from_us);
         return;
     }
     keeper->busy = true;

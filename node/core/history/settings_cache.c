@@ -1,6 +1,10 @@
 /* settings_cache: reads the history settings by quorum, one read at a time, and turns them into
  * this node's retention plan. Until the first read succeeds the plan keeps everything: settings
- * that are unknown never count as "history is off". */
+ * that are unknown never count as "history is off".
+ *
+ * A read carries this node's logical clock to a majority of the replicas, and the plan's horizon is
+ * a fixed time after that clock. The node that next changes the settings learns of the clock, and
+ * so of the horizon (PROTOCOL 12, "Absent nodes"). */
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"
 #include "core/view/view.h"
@@ -35,6 +39,19 @@ void settings_cache_free(struct settings_cache *cache)
 
 /* ---- the plan ---- */
 
+/* A node that is down when the protocol version becomes active must already keep its horizon. */
+static bool has_horizon(const struct core *core)
+{
+    return core->protocol.speaks >= PROTOCOL_HORIZONS && core->protocol.lets_in >= PROTOCOL_SEALS;
+}
+
+bool settings_need_horizon(const struct core *core)
+{
+    uint64_t written_us = core->snapshot_clock.written_us;
+    return has_horizon(core) && core->history->cache.settings.minute_us != 0 && written_us != 0 &&
+           core->now_us < written_us + HISTORY_MINUTE_US;
+}
+
 void settings_plan(struct core *core)
 {
     struct settings_cache *cache = &core->history->cache;
@@ -47,6 +64,7 @@ void settings_plan(struct core *core)
     }
     history_retention(settings, plan);
     plan->known = cache->loaded_by > cache->joined_at;
+    plan->horizon_us = has_horizon(core) ? cache->horizon_us : 0;
     cache->off_until_us = 0;
     if (settings->minute_us == 0 && core->now_us < cache->loaded_asked_us + HISTORY_OFF_TERM_US) {
         cache->off_until_us = cache->loaded_asked_us + HISTORY_OFF_TERM_US;
@@ -56,6 +74,17 @@ void settings_plan(struct core *core)
     }
     for (size_t i = 0; i < cache->confirmed_count; i++)
         retention_add(plan, cache->confirmed[i].at_us);
+}
+
+void settings_on_step(struct core *core)
+{
+    const struct settings_cache *cache = &core->history->cache;
+    if ((cache->off_until_us != 0 && core->now_us >= cache->off_until_us) ||
+        (core->retention.horizon_us != cache->horizon_us && has_horizon(core)))
+        settings_plan(core);
+    if (!cache->asked_for_horizon && !cache->reading && !core->stopping &&
+        settings_need_horizon(core))
+        settings_refresh(core, NULL, 0);
 }
 
 const struct history_settings *settings_current(struct core *core)
@@ -166,6 +195,7 @@ static enum toystore_status load(struct core *core, const struct toystore_result
     age(core, cache->loaded_by != 0 ? cache->asked_us - cache->loaded_asked_us : 0);
     cache->loaded_by = cache->reads;
     cache->loaded_asked_us = cache->asked_us;
+    cache->horizon_us = cache->asked_clock_us + RETENTION_HORIZON_US;
     forget_confirmed(core);
     observe_settings(core, &cache->settings);
     settings_plan(core);
@@ -273,6 +303,11 @@ static void read_begin(struct core *core)
     cache->reading = true;
     cache->reads++;
     cache->asked_us = core->now_us;
+    cache->asked_for_horizon = settings_need_horizon(core);
+    if (cache->asked_for_horizon)
+        snapshot_clock_observe(core,
+                               (struct snapshot_marks){.clock_us = snapshot_clock_now_us(core)});
+    cache->asked_clock_us = core->snapshot_clock.marks.clock_us;
     /* A majority meets every write quorum, whatever read quorum this node was given. */
     size_t replicas =
         newest ? max_size(layout_owner_count(newest), layout_owner_count(view_oldest(core))) : 1;

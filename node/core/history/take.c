@@ -1,10 +1,15 @@
 /* take: takes a named or held snapshot (PROTOCOL 12). The snapshots of one node are taken in order.
  *
- * Normal path: delegating mounts publish their backlogs. Every storage node confirms a time shortly
- * ahead, so all of them keep versions for it. The time is recorded in the settings, all nodes fence
- * it once it has come, its contents are made durable, and it is listed.
- * If a node does not confirm or fence, or a clock is far ahead, the next full minute is recorded
- * instead: every node keeps that one unasked, and the keeper seals it. */
+ * Normal path: all members publish what they have deferred, and delegating mounts their backlogs.
+ * Every storage node confirms a time shortly ahead, so all of them keep versions for it. The time
+ * is recorded in the settings, all nodes fence it once it has come, its contents are made durable,
+ * and it is listed.
+ *
+ * If a node does not confirm or fence, a time that every node keeps unasked is recorded instead,
+ * and left to the keeper: a full second beyond the horizon of every node that may miss the record.
+ * Before protocol version 9, if a clock is far ahead, or if sealing has failed, it is the next full
+ * minute.
+ */
 #include "core/history/history_priv.h"
 #include "core/delegate/delegate.h"
 #include "core/state/operation.h"
@@ -14,7 +19,8 @@
 #include <stdlib.h>
 
 enum {
-    LEAD_US = 50000, /* how far ahead the first time is; doubles after each refusal */
+    LEAD_US = 50000,          /* how far ahead the first time is; doubles after each refusal */
+    RESERVE_LEAD_US = 200000, /* the same beyond the horizon; covers a durable put */
     TRIES_MAX = 6
 };
 
@@ -38,9 +44,12 @@ struct take {
 #define TO(name)    (1u << TAKE_##name)
 
 static void take_check(struct core *core, struct operation *operation);
+static void take_publish(struct core *core, struct operation *operation);
 static void take_flush(struct core *core, struct operation *operation);
 static void take_confirm(struct core *core, struct operation *operation);
 static void take_record(struct core *core, struct operation *operation);
+static void take_reserve(struct core *core, struct operation *operation);
+static void take_hand_over(struct core *core, struct operation *operation);
 static void take_fence(struct core *core, struct operation *operation);
 static void take_sync(struct core *core, struct operation *operation);
 static void take_list(struct core *core, struct operation *operation);
@@ -49,11 +58,14 @@ static void take_done(struct core *core, struct operation *operation);
 
 #define TAKE_STATES(S)                                                                             \
     S(QUEUED, NULL, TO(CHECK))                                                                     \
-    S(CHECK, take_check, TO(FLUSH) | TO(DONE))                                                     \
+    S(CHECK, take_check, TO(PUBLISH) | TO(DONE))                                                   \
+    S(PUBLISH, take_publish, TO(FLUSH))                                                            \
     S(FLUSH, take_flush, TO(CONFIRM) | TO(DONE))                                                   \
-    S(CONFIRM, take_confirm, TO(CONFIRM) | TO(RECORD) | TO(AWAIT))                                 \
+    S(CONFIRM, take_confirm, TO(CONFIRM) | TO(RECORD) | TO(RESERVE) | TO(AWAIT))                   \
     S(RECORD, take_record, TO(CONFIRM) | TO(FENCE) | TO(AWAIT) | TO(DONE))                         \
-    S(FENCE, take_fence, TO(CONFIRM) | TO(SYNC) | TO(LIST) | TO(AWAIT))                            \
+    S(RESERVE, take_reserve, TO(RESERVE) | TO(HAND_OVER) | TO(AWAIT) | TO(DONE))                   \
+    S(HAND_OVER, take_hand_over, TO(DONE))                                                         \
+    S(FENCE, take_fence, TO(CONFIRM) | TO(RESERVE) | TO(SYNC) | TO(LIST) | TO(AWAIT))              \
     S(SYNC, take_sync, TO(LIST) | TO(AWAIT))                                                       \
     S(LIST, take_list, TO(DONE))                                                                   \
     S(AWAIT, take_await, TO(DONE))                                                                 \
@@ -66,12 +78,12 @@ static struct take *take_of(struct operation *operation)
     return container_of(operation, struct take, op);
 }
 
-/* Checks the state machine's invariant: a snapshot time is fenced or listed only after it has been
- * recorded in the settings. */
+/* Checks the state machine's invariant: a snapshot time is handed over, fenced or listed only after
+ * it has been recorded in the settings. */
 static bool take_holds(struct operation *operation)
 {
     const struct take *take = take_of(operation);
-    return operation->state < TAKE_FENCE || operation->state > TAKE_LIST ||
+    return operation->state < TAKE_HAND_OVER || operation->state > TAKE_LIST ||
            take->recorded_us == take->snapshot.at_us;
 }
 
@@ -150,9 +162,11 @@ static bool record_edit(struct core *core, uint64_t handle, struct history_setti
     (void)handle;
     if (replaces)
         history_remove(settings, take->recorded_us);
-    if (take->snapshot.state == SNAPSHOT_AWAITED && settings->minute_us != 0)
-        take->snapshot = history_next_minute(
-            settings, max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us));
+    if (take->op.state == TAKE_AWAIT && settings->minute_us != 0)
+        take->snapshot = history_next_minute(settings, snapshot_clock_latest_us(core));
+    if (take->op.state == TAKE_RESERVE && settings->minute_us != 0)
+        take->snapshot = history_next_second(settings, &owner, snapshot_clock_latest_us(core),
+                                             (uint64_t)RESERVE_LEAD_US << take->tries);
     take->refusal = history_add(settings, &owner, take->snapshot);
     struct local_hold *hold = pool_get(&core->history->holds.local, take->call->hold);
     if (hold != NULL)
@@ -164,7 +178,7 @@ static bool record_edit(struct core *core, uint64_t handle, struct history_setti
 
 static void take_await(struct core *core, struct operation *operation)
 {
-    take_of(operation)->snapshot.state = SNAPSHOT_AWAITED;
+    (void)operation;
     settings_update(core, record_edit, take_on_last_update, 0);
 }
 
@@ -193,6 +207,60 @@ static void try_again(struct core *core, const char *reason)
     }
     seal_round(core, SEAL_CANCEL, take->snapshot.at_us, NULL, 0);
     move(core, TAKE_CONFIRM);
+}
+
+/* ---- a full second beyond the horizon ---- */
+
+static bool hand_over_edit(struct core *core, uint64_t handle, struct history_settings *settings)
+{
+    struct take *take = running(core);
+    struct snapshot_owner owner = owner_of(core, take);
+    (void)handle;
+    take->refusal = history_await(settings, &owner, take->snapshot.at_us);
+    return take->refusal == HISTORY_DONE;
+}
+
+static void take_hand_over(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    settings_update(core, hand_over_edit, take_on_last_update, 0);
+}
+
+static void take_on_reserved(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct take *take = running(core);
+    (void)handle;
+    take->status = status;
+    if (status != TOYSTORE_OK || take->refusal != HISTORY_DONE ||
+        take->snapshot.state == SNAPSHOT_AWAITED) {
+        move(core, TAKE_DONE);
+        return;
+    }
+    take->recorded_us = take->snapshot.at_us;
+    /* A read that has missed the put has left its clock at a replica that has acknowledged it. */
+    if (core->snapshot_clock.marks.clock_us + RETENTION_HORIZON_US < take->snapshot.at_us)
+        move(core, TAKE_HAND_OVER);
+    else if (++take->tries < TRIES_MAX)
+        move(core, TAKE_RESERVE);
+    else
+        fall_back(core, "the storage nodes answer too slowly", 0, "");
+}
+
+static void take_reserve(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    settings_update(core, record_edit, take_on_reserved, 0);
+}
+
+/* Gives up the instant snapshot, because a node has not confirmed or fenced it. */
+static void do_without(struct core *core, struct obstacle absent)
+{
+    if (!protocol_allows(core, PROTOCOL_HORIZONS)) {
+        fall_back_for(core, STEP_CONFIRM, absent);
+        return;
+    }
+    seal_round(core, SEAL_CANCEL, running(core)->snapshot.at_us, NULL, 0);
+    move(core, TAKE_RESERVE);
 }
 
 /* ---- an instant snapshot ---- */
@@ -231,7 +299,7 @@ static void take_on_fenced(struct core *core, uint64_t handle, const struct rpc_
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
     (void)handle;
     if (outcome.absent.member != 0)
-        fall_back_for(core, STEP_CONFIRM, outcome.absent);
+        do_without(core, outcome.absent);
     else if (outcome.layout != running(core)->layout || view_newest(core)->number != outcome.layout)
         try_again(core, "storage nodes are joining or leaving"); /* one may not have confirmed */
     else if (!audit_covers(core, running(core)->snapshot.at_us))
@@ -286,10 +354,10 @@ static void take_on_confirmed(struct core *core, uint64_t handle, const struct r
     (void)handle;
     /* The replies may have corrected the cluster's time. */
     take->snapshot.time_us = core_cluster_us(core) + take->due_us - core->now_us;
-    if (outcome.absent.member != 0)
-        fall_back_for(core, STEP_CONFIRM, outcome.absent);
-    else if (outcome.clock_ahead != 0)
+    if (outcome.clock_ahead != 0)
         fall_back(core, "the clock of ", outcome.clock_ahead, " is more than 5 s ahead");
+    else if (outcome.absent.member != 0)
+        do_without(core, outcome.absent);
     else if (outcome.too_late != 0)
         try_again(core, "the storage nodes answer too slowly");
     else
@@ -300,10 +368,10 @@ static void take_confirm(struct core *core, struct operation *operation)
 {
     struct take *take = take_of(operation);
     uint64_t lead_us = (uint64_t)LEAD_US << take->tries;
-    uint64_t now_us = max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us);
-    take->snapshot = (struct snapshot){
-        .at_us = max_u64(now_us, core->history->cache.settings.closed_us) + lead_us,
-        .state = SNAPSHOT_CONFIRMED};
+    uint64_t at_us =
+        max_u64(snapshot_clock_latest_us(core), core->history->cache.settings.closed_us) + lead_us;
+    at_us += at_us % RETENTION_SECOND_US == 0; /* full seconds are the keeper's */
+    take->snapshot = (struct snapshot){.at_us = at_us, .state = SNAPSHOT_CONFIRMED};
     take->due_us = core->now_us + lead_us;
     take->layout = view_newest(core)->number;
     seal_round(core, SEAL_CONFIRM, take->snapshot.at_us, take_on_confirmed, 0);
@@ -325,6 +393,18 @@ static void take_flush(struct core *core, struct operation *operation)
     delegate_flush_all(core, take_on_flushed, 0);
 }
 
+static void take_on_published(struct core *core)
+{
+    move(core, TAKE_FLUSH);
+}
+
+/* Precedes the flush, because a delegating mount publishes into its backlog. */
+static void take_publish(struct core *core, struct operation *operation)
+{
+    (void)operation;
+    deferred_publish_all(core, take_on_published);
+}
+
 static void take_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct take *take = running(core);
@@ -333,7 +413,7 @@ static void take_on_settings(struct core *core, uint64_t handle, enum toystore_s
     take->status = status;
     if (status == TOYSTORE_OK)
         take->refusal = history_check_add(settings_current(core), &owner);
-    move(core, status == TOYSTORE_OK && take->refusal == HISTORY_DONE ? TAKE_FLUSH : TAKE_DONE);
+    move(core, status == TOYSTORE_OK && take->refusal == HISTORY_DONE ? TAKE_PUBLISH : TAKE_DONE);
 }
 
 static void take_check(struct core *core, struct operation *operation)

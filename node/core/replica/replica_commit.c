@@ -169,6 +169,7 @@ static void collect_write(struct core *core, struct replica_op *op)
     collect_entry(core, op, &entry);
     collect_grave(core, op, &entry);
     snapshot_clock_observe_record(core, &work->record);
+    snapshot_clock_note_write(core, work->key);
     retained_on_write(core, op);
     if (op->depth == REPLICA_DECODED)
         unsettled_on_write(core, work);

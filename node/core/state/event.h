@@ -57,7 +57,7 @@ enum event_type {
                    aside, bodies */
     EVENT_PURGED,      /* resume, status, aside: see disk_purge() */
     EVENT_BODY,        /* resume, status, bytes or ticket: see body_store.h */
-    EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
+    EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST; resume: ACTION_PUBLISH */
     EVENT_WORKED,      /* work: answers ACTION_WORK */
     EVENT_SCRATCH,     /* resume, more: the job makes progress; else it has ended */
     EVENT_INDEX_RESET, /* TOYSTORE_LISTING was dropped, or only its main range was refilled */
@@ -128,6 +128,7 @@ enum action_type {
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
     ACTION_FILE_REQUEST, /* resume, request: a simple put or delete that needs the file layer
                             (fs/vfs/simple.h) */
+    ACTION_PUBLISH, /* resume: publish the deferred changes (fs/core/requests/deferred.h) */
     ACTION_CHANGED, /* changed, in key: what somebody else did in a directory that is followed */
     ACTION_READY,   /* the node serves */
     ACTION_LOG,     /* level (0 error .. 3 debug), text */

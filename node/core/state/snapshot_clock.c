@@ -15,6 +15,11 @@ uint64_t snapshot_clock_now_us(const struct core *core)
                               core->snapshot_clock.offset_us, core_cluster_us(core));
 }
 
+uint64_t snapshot_clock_latest_us(const struct core *core)
+{
+    return max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us);
+}
+
 void snapshot_clock_save(struct core *core, struct batch *batch)
 {
     struct snapshot_clock *clock = &core->snapshot_clock;
@@ -85,6 +90,12 @@ void snapshot_clock_observe_record(struct core *core, const struct record *recor
 bool snapshot_covers_key(struct slice key)
 {
     return !key_is_internal(key) || key_has_prefix(key, KEY_FILES);
+}
+
+void snapshot_clock_note_write(struct core *core, struct slice key)
+{
+    if (snapshot_covers_key(key) || key_is_immutable(key))
+        core->snapshot_clock.written_us = core->now_us;
 }
 
 struct old_version_rules snapshot_rules(const struct core *core, struct slice key)

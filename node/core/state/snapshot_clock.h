@@ -21,16 +21,21 @@ struct snapshot_clock {
     struct snapshot_marks stored; /* on the disk; clock_us is a bound somewhat ahead */
     uint64_t offset_us;           /* from the history settings */
     uint64_t unaudited_us;        /* the last fence before protocol version 6 */
+    uint64_t written_us; /* monotonic: the last commit of a key that snapshots need; 0: none */
 };
 
 /* Returns the current logical time, as derived from the cluster's wall clock. It ignores the
  * observed stamps, which may be ahead of it. */
 uint64_t snapshot_clock_now_us(const struct core *core);
+/* Like snapshot_clock_now_us(), but not before any observed stamp. */
+uint64_t snapshot_clock_latest_us(const struct core *core);
 /* Raises this node's marks (clock, fence and generation of the settings) to at least `marks`. A
  * storage node commits them before any later write. */
 void snapshot_clock_observe(struct core *core, struct snapshot_marks marks);
 /* Raises the clock to the stamps in a record. */
 void snapshot_clock_observe_record(struct core *core, const struct record *record);
+/* Notes that this replica commits the key now. */
+void snapshot_clock_note_write(struct core *core, struct slice key);
 /* Adds a write of this node's marks to `batch`, for a caller that must know when they are
  * durable. */
 void snapshot_clock_save(struct core *core, struct batch *batch);

@@ -51,7 +51,7 @@ static uint64_t retain(unsigned count, const char *name)
         chunk_load_send(&load);
     cluster_run_until(&load.done, 60000);
     cluster_run_ms(3 * MINUTE_US / 1000);
-    uint64_t at_us = name != NULL ? take_expecting(0, name, true) : newest_time(0);
+    uint64_t at_us = name != NULL ? take(0, name) : newest_time(0);
     while (deleted < load.count) {
         for (; deleted < load.count && open_deletes < 32; open_deletes++) {
             struct toystore_request request = chunk_request(TOYSTORE_STORE, deleted++, key);

@@ -56,21 +56,24 @@ static inline uint64_t newest_time(unsigned node)
     return settings->snapshots[settings->snapshot_count - 1].time_us;
 }
 
+enum snapshot_due { DUE_AT_ONCE, DUE_AT_A_SECOND, DUE_AT_A_MINUTE };
+
 /* Returns the snapshot's time once it is listed. */
-static inline uint64_t take_expecting(unsigned node, const char *name, bool instant)
+static inline uint64_t take_expecting(unsigned node, const char *name, enum snapshot_due due)
 {
     struct snapshot_reply reply;
     const struct toystore_result *result = snapshot_call(
         node, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str(name)});
     assert_int_equal(result->status, TOYSTORE_OK);
     assert_true(snapshot_reply_decode(slice_public(result->versions[0].value), &reply));
-    assert_int_equal(reply.delayed.size == 0, instant);
+    assert_int_equal(reply.delayed.size != 0, due == DUE_AT_A_MINUTE);
+    assert_int_equal(reply.at_us % SECOND_US != 0, due == DUE_AT_ONCE);
     for (unsigned second = 0; second < 2 * 60; second++) {
         const struct snapshot *snapshot = history_find_at(settings_at(node), reply.at_us);
         assert_non_null(snapshot);
         if (snapshot->state == SNAPSHOT_SEALED)
             return snapshot->time_us;
-        assert_false(instant);
+        assert_int_not_equal(due, DUE_AT_ONCE);
         cluster_run_ms(1000);
     }
     fail();
@@ -79,7 +82,7 @@ static inline uint64_t take_expecting(unsigned node, const char *name, bool inst
 
 static inline uint64_t take(unsigned node, const char *name)
 {
-    return take_expecting(node, name, true);
+    return take_expecting(node, name, DUE_AT_ONCE);
 }
 
 static inline const struct toystore_result *get_at(unsigned node, const char *key, uint64_t time_us)

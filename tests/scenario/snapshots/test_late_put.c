@@ -53,7 +53,8 @@ static uint64_t strand_a_put(void)
     cluster_run_ms(10);
     cluster_kill(A);
     cluster_lose(METHOD_PUT, false);
-    uint64_t time_us = take_expecting(B, "s", false);
+    bool has_horizons = protocol_allows(cluster_core(B), PROTOCOL_HORIZONS);
+    uint64_t time_us = take_expecting(B, "s", has_horizons ? DUE_AT_A_SECOND : DUE_AT_A_MINUTE);
     EXPECT(shows(get_at(B, "k", time_us), "early"));
     return time_us;
 }
@@ -156,7 +157,7 @@ static void an_acknowledged_put_stays_in_while_a_replica_is_down(void)
         assert_in_range(ms += 100, 0, 2 * MINUTE_MS);
         cluster_run_ms(100);
     }
-    cluster_run_ms(1000);
+    cluster_run_ms(100); /* a second later, C would begin a barrier of its own */
     cluster_lose(METHOD_AUDIT_ROOTS, true);
     cluster_kill(C);
     cluster_restart(A);

@@ -28,6 +28,7 @@ static int end(void **state)
 {
     (void)state;
     cluster_stop();
+    cluster_speak(0);
     return 0;
 }
 
@@ -185,9 +186,11 @@ static void assert_delayed_because(const char *cause)
     assert_string_equal(text, cause);
 }
 
+/* Only before protocol version 9 does one node delay a snapshot until the next minute. */
 static void a_named_snapshot_names_a_stopped_node(void **state)
 {
     (void)state;
+    cluster_speak(PROTOCOL_HORIZONS - 1);
     start(3);
     cluster_kill(2);
     cluster_run_ms(MINUTE_MS);
@@ -197,6 +200,7 @@ static void a_named_snapshot_names_a_stopped_node(void **state)
 static void a_named_snapshot_names_a_failing_disk(void **state)
 {
     (void)state;
+    cluster_speak(PROTOCOL_HORIZONS - 1);
     start(3);
     cluster_fail_syncs(2, true);
     assert_delayed_because(

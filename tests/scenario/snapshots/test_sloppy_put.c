@@ -66,7 +66,7 @@ static void surfaces_after_the_snapshot(const char *before, const char *after)
     cluster_restart(B);
     cluster_restart(D);
     cluster_run_ms(15000);
-    uint64_t first_us = take_expecting(A, "first", false);
+    uint64_t first_us = take_expecting(A, "first", DUE_AT_A_SECOND);
     cluster_restart(C);
     cluster_run_ms(30000);
     expect_snapshot(first_us, before);

@@ -7,6 +7,7 @@
 enum {
     CHUNKS = 1200,
     BODY_MS = 3000,
+    OLD_CHUNK_MS = 144000, /* a snapshot would hurry the copying of younger ones */
     STEP_MS = 4000,
     STEPS_MAX = 1000,
     PERCENT_NOISE = 3 /* so few keys are not spread evenly */
@@ -28,7 +29,7 @@ static void start_with_slow_bodies(unsigned count)
 {
     judged_start(count, 0);
     chunk_load_run(0, TOYSTORE_STORE, CHUNKS, 8);
-    cluster_run_ms(2 * DEAD_MS);
+    cluster_run_ms(OLD_CHUNK_MS);
     becomes_well();
     assert_null(rebalance());
     cluster_slow(METHOD_BODY, CLUSTER_ANY_NODE, CLUSTER_ANY_NODE, BODY_MS);

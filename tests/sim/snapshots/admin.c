@@ -146,11 +146,12 @@ static void on_taken(struct sim *sim, struct actor *actor, const struct toystore
     /* The barrier checks each new body, which takes seconds on disks that seek. */
     bool slow = sim->now_us > admin->requested_us + INSTANT_US && sim->plan.seek_max_us == 0 &&
                 !has_dead_member(actor->node->core);
-    if (is_ideal(sim) && (reply.delayed.size != 0 || slow))
+    bool is_awaited = reply.at_us % RETENTION_SECOND_US == 0;
+    if (is_ideal(sim) && (is_awaited || slow))
         sim_fail(sim, "a snapshot of a healthy cluster is not instant: %.*s",
                  (int)reply.delayed.size, (const char *)reply.delayed.data);
     admin->at_us = reply.at_us;
-    admin->answered_tick = reply.delayed.size == 0 ? ++sim->snapshots->tick : NEVER;
+    admin->answered_tick = is_awaited ? NEVER : ++sim->snapshots->tick;
     actor_continue(sim, actor, 1, await_listing);
 }
 

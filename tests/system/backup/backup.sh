@@ -88,7 +88,7 @@ status=$?
 ts 1 restore "$work/all.tar" again || fail "restore at another node: status $?"
 listing "$work/a/again" | diff "$work/before" - >"$work/differs" || fail "then it differs: $(head -n 5 "$work/differs")"
 
-start_node 3 # without it, each backup would wait for the snapshot of the next full minute
+start_node 3 # without it, each backup would wait seconds for its snapshot
 wait_for 30 ts 1 status || die "node 3 does not come back"
 
 # What cannot be done is said, names what is wrong, and leaves an older backup alone.

@@ -46,10 +46,11 @@ done
 overwrite files $keys
 unchanged 3
 
-# Without one node the snapshot waits for the full minute, and says so.
+# Without one node the snapshot does not wait for the full minute.
 kill_node 4
 wait_for 30 toystore put counter degraded || die "no put without node 4"
-says 0 "next full minute" snapshot degraded
+toystore snapshot degraded >"$work/notice" 2>&1 || fail "snapshot degraded: status $?"
+! grep -q "next full minute" "$work/notice" || fail "it waits: $(cat "$work/notice")"
 toystore put counter after
 prints degraded get --at degraded counter
 unchanged 1

@@ -54,7 +54,7 @@ kill_node 3
 ts 7 leave >/dev/null || die "node 7 cannot leave"
 finish_and_compare "while a node is down and another leaves"
 stop_node 7
-start_node 3 # while it is down, each snapshot waits for the next full minute
+start_node 3 # while it is down, each snapshot takes seconds
 wait_for 120 ts 1 status || die "node 3 does not come back"
 
 write_round 3
