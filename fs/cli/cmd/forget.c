@@ -9,6 +9,7 @@
 #include "client/file_version.h"
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
+#include "cli/cmd/forget_clones.h"
 #include "cli/cmd/forget_moved.h"
 #include "cli/cmd/forget_staged.h"
 #include "cli/cmd/forget_trash.h"
@@ -45,6 +46,7 @@ struct forget {
     struct staged_versions staged;
     struct moved_versions moved;
     struct trash_remains trash;
+    struct hidden_clones clones;
     /* The snapshots that show another file at the path than the present does. */
     uint64_t replaced_us[SNAPSHOTS_MAX + 1];
     size_t replaced_count;
@@ -144,6 +146,8 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
     bool same_file = forget->now.state == VERSION_PRESENT && op_id_equal(&file, &current);
     if (!same_file && strcmp(path, cli->argv[1]) == 0)
         forget->replaced_us[forget->replaced_count++] = time_us;
+    if (!same_file || then.attributes.mtime_ns != forget->now.attributes.mtime_ns)
+        hidden_clones_add(&forget->clones, &then.attributes);
     const struct forgotten *known = find(forget, &file);
     if (then.record_op.sequence != 0 && (known == NULL || known->visible_from_us == 1) &&
         !add_file_with_record(cli, forget, stored, &then))
@@ -385,6 +389,8 @@ static void find_remains(struct cli *cli, struct forget *forget)
                                           forget->time_count);
     forget->moved =
         moved_versions_find(&cli->client, cli->argv[1], forget->times_us, forget->time_count);
+    hidden_clones_find(&forget->clones, cli->client.remote, cli->argv[1], forget->times_us,
+                       forget->time_count);
 }
 
 /* Finds a snapshot that still shows a file which has left the path. Only old versions are erased,
@@ -465,7 +471,8 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return cli->client.exit_status;
     if (forget->survivor_us != 0 || trash_remains_may_exist(&forget->trash))
         return EXIT_NO;
-    if (staged_versions_may_exist(&forget->staged) || moved_versions_may_exist(&forget->moved)) {
+    if (staged_versions_may_exist(&forget->staged) || moved_versions_may_exist(&forget->moved) ||
+        hidden_clones_may_exist(&forget->clones)) {
         client_say("the old versions that the snapshots list at this path are erased");
         return EXIT_NO;
     }
@@ -498,6 +505,7 @@ int run_forget(struct cli *cli)
     report_survivor(forget, cli->argv[1]);
     trash_remains_report(&forget->trash, cli->argv[1]);
     trash_remains_free(&forget->trash);
+    hidden_clones_report(&forget->clones, cli->argv[1]);
     moved_versions_report(&forget->moved, cli->argv[1]);
     staged_versions_report(&forget->staged, cli->argv[1]);
     staged_versions_free(&forget->staged);

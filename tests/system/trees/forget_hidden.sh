@@ -18,6 +18,11 @@ erases() { # PATH STATUS MESSAGE
     says "$2" "$3" history --forget "$1"
     ! is_on_disk "${1##*/}" || fail "$1 remains on the disk"
 }
+hook() { # HOST_NUMBER COMMAND PATTERN...
+    python3 "$trees_tests/hook_relay.py" "$(host "$1")" "$(host 1)" "${@:2}" >"relay$1.log" 2>&1 &
+    pid_of[relay$1]=$!
+    wait_for 30 grep -q listening "relay$1.log" || die "the relay does not start"
+}
 
 # The file, or its other hard link, is in a tree that no node has begun to delete.
 put_secret removed/small 3000
@@ -41,10 +46,7 @@ erases old/moved 0 "erased from all"
 # A copy has a clone, and is paused just before it gets its name.
 put_secret source/cloned 3000
 says 0 "" snapshot source
-python3 "$trees_tests/hook_relay.py" "$(host 11)" "$(host 1)" "touch paused; until [ -e resume ]; do sleep 0.1; done" \
-    '*/cloned' '*/cloned' '*/copy' >relay.log 2>&1 &
-pid_of[relay]=$!
-wait_for 30 grep -q listening relay.log || die "the relay does not start"
+hook 11 "touch paused; until [ -e resume ]; do sleep 0.1; done" '*/cloned' '*/cloned' '*/copy'
 mkdir mount/target && sync mount/target
 toystore --node "$(host 11)" cp -r source target/copy &
 wait_for 60 test -e paused || die "the copy is not paused"
@@ -53,8 +55,17 @@ says 1 "may remain in the unfinished copy target/copy" history --forget source/c
 touch resume
 wait $! || fail "the copy fails"
 
+# Only the trash of a snapshot has a clone.
+put_secret original/inner/copied 3000
+says 0 "" cp -r original duplicate
+hook 12 "toystore --node $(host 1) snapshot freeing" .toystore/config/trash '*/inner'
+says 0 "" --node "$(host 12)" rm -r --no-snapshot duplicate
+says 0 "" rm original/inner/copied
+says 1 "a copy of the file remains in the snapshot" history --forget original/inner/copied
+is_on_disk copied || die "the snapshot does not keep the clone"
+
 # With snapshots off, the message says that the disks are clean.
-for name in linked before-rename source; do says 0 "" snapshot --release $name; done
+for name in linked before-rename source freeing; do says 0 "" snapshot --release $name; done
 says 0 "" config history off
 put_secret unsaved/last 3000
 says 0 "" rm -r --no-wait unsaved
