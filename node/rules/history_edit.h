@@ -124,10 +124,12 @@ void history_unhold(struct history_settings *settings, const struct session *hol
 uint32_t history_hold_minutes(const struct history_settings *settings);
 
 /* An *undo* is a hold that nobody renews, and that lasts for a day. Its holder is derived from the
- * path of the tree that was removed after the snapshot. Undos leave room for other snapshots. */
+ * path of the tree that was removed after the snapshot. Undos leave room for other snapshots, and
+ * are otherwise refused with HISTORY_TOO_MANY_VERSIONS. */
 bool history_has_room_for_undo(const struct history_settings *settings);
 enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
                                            struct slice path);
+void history_release_undo(struct history_settings *settings, uint64_t at_us, struct slice path);
 bool history_is_undo_of(const struct history_settings *settings, uint64_t at_us, struct slice path);
 
 /* ---- settings ---- */

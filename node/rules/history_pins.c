@@ -233,21 +233,41 @@ static struct session undo_holder(struct slice path)
     return holder;
 }
 
+/* Returns true if the snapshot has a name, or a hold that outlasts those of running commands. */
+static bool is_pinned_for_long(const struct history_settings *settings, uint64_t at_us)
+{
+    for (size_t i = 0; i < settings->hold_count; i++)
+        if (settings->holds[i].at_us == at_us &&
+            settings->holds[i].minutes_left > history_hold_minutes(settings))
+            return true;
+    return history_is_named(settings, at_us);
+}
+
+/* The holds of running commands do not count: each concurrent removal has one. */
 bool history_has_room_for_undo(const struct history_settings *settings)
 {
-    return schedule_capacity(&settings->schedule) + history_list_pinned(settings) +
-               UNDO_LEAVES_FREE <
-           SNAPSHOTS_MAX;
+    size_t pinned = 0;
+    for (size_t i = 0; i < settings->snapshot_count; i++)
+        pinned += is_pinned_for_long(settings, settings->snapshots[i].at_us);
+    return schedule_capacity(&settings->schedule) + pinned + UNDO_LEAVES_FREE < SNAPSHOTS_MAX;
 }
 
 enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
                                            struct slice path)
 {
     struct session holder = undo_holder(path);
+    if (!is_pinned_for_long(settings, at_us) && !history_has_room_for_undo(settings))
+        return HISTORY_TOO_MANY_VERSIONS;
     enum history_refusal refusal = history_hold(settings, &holder, at_us);
     if (refusal == HISTORY_DONE)
         settings->holds[settings->hold_count - 1].minutes_left = UNDO_MINUTES;
     return refusal;
+}
+
+void history_release_undo(struct history_settings *settings, uint64_t at_us, struct slice path)
+{
+    struct session holder = undo_holder(path);
+    history_unhold(settings, &holder, at_us);
 }
 
 bool history_is_undo_of(const struct history_settings *settings, uint64_t at_us, struct slice path)

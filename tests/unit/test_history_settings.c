@@ -185,6 +185,9 @@ static void an_undo_is_held_for_a_day_and_leaves_space_for_others(void **state)
         pass_minutes(1);
     }
     assert_int_equal(undos, 32);
+    uint64_t last_us = settings.snapshots[settings.snapshot_count - 1].at_us;
+    assert_int_equal(history_hold_for_undo(&settings, last_us, slice_str("tree")),
+                     HISTORY_TOO_MANY_VERSIONS);
     assert_int_equal(take("named"), HISTORY_DONE);
     pass_minutes(24 * 60 - undos);
     assert_true(history_is_undo_of(&settings, first_us, slice_str("tree")));
