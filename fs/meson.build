@@ -51,6 +51,7 @@ fs_names = [
   'core/inodes/second_look.c',
   'core/inodes/table.c',
   'core/inodes/transient.c',
+  'core/inodes/trash_check.c',
   'core/inodes/unsynced.c',
   'core/changes/classify.c',
   'core/changes/events.c',

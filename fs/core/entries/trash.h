@@ -1,8 +1,9 @@
 /* trash: the hidden directory into which whole trees are moved for removal (PROTOCOL 27).
  *
- * No mount reaches the trash itself, so a tree cannot be moved out of it. A process that works
- * inside such a tree could still move a subdirectory out. Each one therefore gets FLAG_IN_TRASH
- * before its entries are deleted, and a directory with that flag cannot be renamed. */
+ * No mount reaches the trash itself, so copies are also built there. A process that works inside a
+ * removed tree could still move a subdirectory out, and a command can publish its copy. Each
+ * subdirectory therefore gets FLAG_IN_TRASH before its entries are deleted, and a directory with
+ * that flag cannot be renamed. */
 #ifndef TOYSTORE_FS_ENTRIES_TRASH_H
 #define TOYSTORE_FS_ENTRIES_TRASH_H
 
@@ -11,11 +12,12 @@
 #include "rules/annex.h"
 
 #define TRASH_NAME    "trash" /* below HIDDEN_ROOT */
+#define KEY_TRASH     HIDDEN_ROOT "/" TRASH_NAME
 #define FLAG_IN_TRASH (1U << 31)
 
 static inline bool key_is_trash(struct slice key)
 {
-    return slice_equal(key, slice_str(HIDDEN_ROOT "/" TRASH_NAME));
+    return slice_equal(key, slice_str(KEY_TRASH));
 }
 
 static inline bool seen_is_in_trash(const struct seen *seen)

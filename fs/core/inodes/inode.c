@@ -430,6 +430,7 @@ static void delete_if_unused(struct inode *inode)
     drop_value(inode);
     seen_free(&inode->seen);
     free(inode->lock_hints);
+    blob_unref(&inode->destination);
     if (node_lasts(inode->id))
         map_remove(&fs->inodes->by_node, node_slice(&inode->id));
     pool_delete(&fs->inodes->all, inode->slot);

@@ -66,25 +66,31 @@ struct name {
 
 struct inode {
     struct fs *fs;
-    uint64_t id;           /* the node id that the kernel uses */
-    pool_handle slot;      /* equals `id`, unless the node id is persistent (-o export) */
-    uint32_t generation;   /* of a persistent node id */
-    uint64_t noted;        /* hash of the key at which its NFS handle finds it; 0: unknown */
-    uint64_t lookups;      /* the kernel's lookup count */
-    struct list known;     /* in fs->inodes->known */
-    unsigned busy;         /* references from requests, handles and the content */
-    uint64_t number;       /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
-    bool is_second;        /* an interrupted rename left its FILEID at another name too */
-    struct list names;     /* the first is used to read the inode from the store */
-    struct slice prefix;   /* owned: key prefix of a directory's entries; NULL: its key */
-    struct slice original; /* owned: a renamed directory's first known key; NULL: none */
-    uint64_t named_ns;     /* when it last got a name */
-    uint64_t put_ns;       /* when this mount's last put of it was acknowledged */
-    struct rename_pin pin; /* local renames in progress */
-    unsigned links_before; /* link count before the last local unlink of a hard link */
-    uint64_t unlinked_ns;  /* when that unlink was answered; UINT64_MAX: in progress */
-    bool gone;             /* no known name leads to it any more, or it has none yet */
-    bool removed;          /* a directory or open file that a search did not find */
+    uint64_t id;              /* the node id that the kernel uses */
+    pool_handle slot;         /* equals `id`, unless the node id is persistent (-o export) */
+    uint32_t generation;      /* of a persistent node id */
+    uint64_t noted;           /* hash of the key at which its NFS handle finds it; 0: unknown */
+    uint64_t lookups;         /* the kernel's lookup count */
+    struct list known;        /* in fs->inodes->known */
+    unsigned busy;            /* references from requests, handles and the content */
+    uint64_t number;          /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
+    bool is_second;           /* an interrupted rename left its FILEID at another name too */
+    struct list names;        /* the first is used to read the inode from the store */
+    struct slice prefix;      /* owned: key prefix of a directory's entries; NULL: its key */
+    struct slice original;    /* owned: a renamed directory's first known key; NULL: none */
+    uint64_t named_ns;        /* when it last got a name */
+    uint64_t put_ns;          /* when this mount's last put of it was acknowledged */
+    struct rename_pin pin;    /* local renames in progress */
+    unsigned links_before;    /* link count before the last local unlink of a hard link */
+    uint64_t unlinked_ns;     /* when that unlink was answered; UINT64_MAX: in progress */
+    bool gone;                /* no known name leads to it any more, or it has none yet */
+    bool removed;             /* a directory or open file that a search did not find */
+    bool is_in_trash;         /* a directory of a removed tree, at the last check (trash_check.h) */
+    uint64_t name_checked_ns; /* a check that began until then does not read its entry again */
+    struct waitq name_waiters; /* the checks that wait for that read */
+    /* A directory in the trash in which a copy is built: the prefix of the directory into which the
+     * copy will move, and which counts as its parent. Otherwise NULL. */
+    struct blob *destination;
     struct seen seen;
     uint32_t acl_withheld;     /* mode bits that the ACL in seen's file record withholds */
     struct list valued;        /* in fs->inodes->valued, when seen.value is kept */

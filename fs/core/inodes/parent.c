@@ -13,8 +13,10 @@ bool directory_step_up(struct fs *fs, struct slice *prefix)
     struct slice key = inode ? inode_key(inode) : *prefix;
     if (prefix->size == 0 || (inode == NULL && key_has_prefix(key, KEY_DIRS)))
         return false;
-    if (inode == NULL || xattr_get(xattr_of_extra(blob_slice(inode->seen.extra)),
-                                   slice_str(XATTR_ANNEX_OWNER), prefix) < 0)
+    if (inode != NULL && inode->destination != NULL)
+        *prefix = blob_slice(inode->destination);
+    else if (inode == NULL || xattr_get(xattr_of_extra(blob_slice(inode->seen.extra)),
+                                        slice_str(XATTR_ANNEX_OWNER), prefix) < 0)
         *prefix = key_parent_of(key);
     return true;
 }

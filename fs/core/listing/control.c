@@ -89,6 +89,11 @@ int new_name_key(struct inode *parent, const char *name, struct slice *ret_key)
     return name_join(inode_prefix(parent), slice_str(name), ret_key);
 }
 
+int missing_name_key(struct inode *parent, const char *name, struct slice *ret_key)
+{
+    return parent != NULL && parent->is_in_trash ? -ENOENT : new_name_key(parent, name, ret_key);
+}
+
 static void unescape(char *text)
 {
     char *to = text;

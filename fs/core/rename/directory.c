@@ -30,6 +30,7 @@ struct fs_move {
     uint64_t from_parent, to_parent;
     uint64_t shown; /* the node that the kernel believes is the target */
     bool no_replace, exchange, whiteout;
+    struct toystore_op file;    /* see struct move_end */
     struct seen source, target; /* target.kind TOMBSTONE: no entry */
     struct rename_lock *turn;
     uint64_t moved[2];     /* nodes of the renamed directories */
@@ -105,10 +106,10 @@ static bool may_make_cycle(const struct fs_move *move)
 /* Returns true if the move must take the rename lock. A move into or out of a mirror's staging
  * directory does not: the receiver is no member, so a lock that it held when it was killed would
  * never be released. It has a lease on its tree instead, in which no other program may move
- * directories. */
+ * directories. For the trash, see fs_rename_at_trash(). */
 static bool needs_rename_lock(const struct fs_move *move)
 {
-    return may_make_cycle(move) &&
+    return may_make_cycle(move) && op_none(&move->file) &&
            transient_setting(inode_get(move->fs, move->from_parent)) != SNAPSHOTS_STAGING &&
            transient_setting(inode_get(move->fs, move->to_parent)) != SNAPSHOTS_STAGING;
 }
@@ -122,6 +123,7 @@ void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *
     move->from = slice_of(base_string(from->key), from->key.size);
     move->to_parent = to->parent;
     move->shown = to->shown;
+    move->file = from->file;
     move->to = slice_of(base_string(to->key), to->key.size);
     move->no_replace = (flags & FS_RENAME_NOREPLACE) != 0;
     move->exchange = (flags & FS_RENAME_EXCHANGE) != 0;
@@ -160,6 +162,8 @@ static void move_read_entry(struct fs_move *move, struct slice key, enum toystor
 static void move_on_source_read(void *arg, int error, const struct seen *seen)
 {
     struct fs_move *move = arg;
+    if (error == 0 && !op_none(&move->file) && !op_equal(&seen->file, &move->file))
+        error = -ESTALE;
     if (error < 0) {
         move_finish(move, error);
         return;

@@ -7,6 +7,7 @@
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/entries/look.h"
 #include "fs/core/inodes/transient.h"
+#include "fs/core/inodes/trash_check.h"
 #include "fs/core/listing/conflicts.h"
 #include "fs/core/listing/control.h"
 #include "fs/core/quotas/quotas.h"
@@ -19,8 +20,9 @@ struct renaming {
     struct fs *fs;
     struct slice from, to; /* owned */
     uint64_t from_parent, to_parent, shown;
-    struct seen source; /* a sibling */
-    unsigned flags;     /* FS_RENAME_ */
+    struct seen source;      /* a sibling */
+    unsigned flags;          /* FS_RENAME_ */
+    struct toystore_op file; /* see struct move_end */
     unsigned tries;
     struct inode *held;     /* see rename_pin */
     struct fs_answer moved; /* while the size of a moved tree is being measured */
@@ -114,8 +116,10 @@ static void rename_on_quotas_known(void *arg)
         rename_end(renaming, error);
         return;
     }
-    struct move_end from = {renaming->from_parent, renaming->from, 0};
-    struct move_end to = {renaming->to_parent, renaming->to, renaming->shown};
+    struct move_end from = {
+        .parent = renaming->from_parent, .key = renaming->from, .file = renaming->file};
+    struct move_end to = {
+        .parent = renaming->to_parent, .key = renaming->to, .shown = renaming->shown};
     fs_move(renaming->fs, &from, &to, renaming->flags, rename_on_moved, renaming);
 }
 
@@ -196,10 +200,36 @@ static void rename_publish_both(void *arg, int error)
         rename_end(renaming, error);
     else if (ahead && rename_again(renaming))
         content_publish(ahead->content, rename_publish_both, renaming);
-    else if (!ahead && (renaming->flags & FS_RENAME_EXCHANGE))
+    else if (!ahead && ((renaming->flags & FS_RENAME_EXCHANGE) || !op_none(&renaming->file)))
         rename_directory(renaming);
     else if (!ahead)
         rename_begin(renaming, source, target);
+}
+
+/* ---- no entry moves into a tree that is in the trash; an exchange moves one each way ---- */
+
+static int trash_error(const struct renaming *renaming, uint64_t directory)
+{
+    const struct inode *inode = inode_get(renaming->fs, directory);
+    return inode == NULL ? -ESTALE : inode->is_in_trash ? -ENOENT : 0;
+}
+
+static void rename_on_source_checked(void *arg, int error)
+{
+    struct renaming *renaming = arg;
+    (void)error;
+    rename_publish_both(renaming, trash_error(renaming, renaming->from_parent));
+}
+
+static void rename_on_target_checked(void *arg, int error)
+{
+    struct renaming *renaming = arg;
+    struct inode *parent = inode_get(renaming->fs, renaming->from_parent);
+    error = parent == NULL ? -ESTALE : trash_error(renaming, renaming->to_parent);
+    if (error < 0 || !(renaming->flags & FS_RENAME_EXCHANGE))
+        rename_publish_both(renaming, error);
+    else if (!trash_check_wait(parent, rename_on_source_checked, renaming))
+        rename_on_source_checked(renaming, 0);
 }
 
 /* Returns true if `flags` are valid for renameat2(2). EXCHANGE excludes the other flags. */
@@ -209,11 +239,13 @@ static bool is_known(unsigned flags)
     return (flags & ~all) == 0 && (!(flags & FS_RENAME_EXCHANGE) || flags == FS_RENAME_EXCHANGE);
 }
 
-void fs_rename(struct fs *fs, uint64_t parent_id, const char *name, uint64_t new_parent_id,
-               const char *new_name, unsigned flags, fs_done_fn *done, void *arg)
+/* `wanted` has the parents, flags, FILEID and callback. */
+static void rename_start(struct renaming wanted, const char *name, const char *new_name)
 {
-    const struct inode *parent = inode_get(fs, parent_id);
-    struct inode *new_parent = inode_get(fs, new_parent_id);
+    struct fs *fs = wanted.fs;
+    const struct inode *parent = inode_get(fs, wanted.from_parent);
+    struct inode *new_parent = inode_get(fs, wanted.to_parent);
+    const unsigned flags = wanted.flags;
     struct slice from = {0}, to = {0};
     int error = 0;
     if (parent == NULL || new_parent == NULL)
@@ -226,7 +258,7 @@ void fs_rename(struct fs *fs, uint64_t parent_id, const char *name, uint64_t new
         error = name_join(inode_prefix(parent), slice_str(name), &from);
     if (error == 0)
         error = new_name_key(new_parent, new_name, &to);
-    if (error == 0 && !parent->control)
+    if (error == 0 && !parent->control && op_none(&wanted.file))
         error = transient_check_move(inode_at(fs, from), parent, new_parent);
     if (error == 0 && (flags & FS_RENAME_EXCHANGE))
         error = transient_check_move(inode_at(fs, to), new_parent, parent);
@@ -235,16 +267,44 @@ void fs_rename(struct fs *fs, uint64_t parent_id, const char *name, uint64_t new
     if (error < 0) {
         slice_free(from);
         slice_free(to);
-        answer_error(error, done, arg);
+        answer_error(error, wanted.done, wanted.arg);
         return;
     }
-    struct renaming *renaming = base_alloc(sizeof *renaming);
-    *renaming = (struct renaming){.fs = fs, .from = from, .to = to, .done = done, .arg = arg};
-    renaming->from_parent = parent_id;
-    renaming->to_parent = new_parent_id;
-    renaming->shown = dir_dentry_current_node(fs, new_parent_id, to);
-    renaming->flags = flags;
-    rename_publish_both(renaming, 0);
+    struct renaming *renaming = base_copy(&wanted, sizeof wanted);
+    renaming->from = from;
+    renaming->to = to;
+    renaming->shown = dir_dentry_current_node(fs, wanted.to_parent, to);
+    if (parent == new_parent || parent->control)
+        rename_publish_both(renaming, 0);
+    else if (!trash_check_wait(new_parent, rename_on_target_checked, renaming))
+        rename_on_target_checked(renaming, 0);
+}
+
+void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_parent,
+               const char *new_name, unsigned flags, fs_done_fn *done, void *arg)
+{
+    rename_start((struct renaming){.fs = fs,
+                                   .from_parent = parent,
+                                   .to_parent = new_parent,
+                                   .flags = flags,
+                                   .done = done,
+                                   .arg = arg},
+                 name, new_name);
+}
+
+void fs_rename_at_trash(struct fs *fs, uint64_t parent, const char *name,
+                        const struct toystore_op *file, uint64_t new_parent, const char *new_name,
+                        fs_done_fn *done, void *arg)
+{
+    assert(!op_none(file));
+    rename_start((struct renaming){.fs = fs,
+                                   .from_parent = parent,
+                                   .to_parent = new_parent,
+                                   .flags = FS_RENAME_NOREPLACE,
+                                   .file = *file,
+                                   .done = done,
+                                   .arg = arg},
+                 name, new_name);
 }
 
 void fs_rename_unacknowledged(struct fs *fs, uint64_t node)

@@ -17,7 +17,8 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
 struct move_end {
     uint64_t parent;
     struct slice key;
-    uint64_t shown; /* the directory node that the kernel has at this name; 0: none */
+    uint64_t shown;          /* the directory node that the kernel has at this name; 0: none */
+    struct toystore_op file; /* of the source of fs_rename_at_trash(); otherwise none */
 };
 /* Renames a directory or, with FS_RENAME_EXCHANGE, exchanges two entries of any kind. */
 void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *to, unsigned flags,

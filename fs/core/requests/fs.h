@@ -181,6 +181,12 @@ void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const cha
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };
 void fs_rename(struct fs *fs, uint64_t parent, const char *name, uint64_t new_parent,
                const char *new_name, unsigned flags, fs_done_fn *done, void *arg);
+/* Moves the directory with the FILEID `file` into or out of the trash (entries/trash.h), without
+ * replacing a name. -ESTALE: `name` is another entry. Takes no rename lock: no program can move a
+ * directory into the trash, so these moves form no cycle. */
+void fs_rename_at_trash(struct fs *fs, uint64_t parent, const char *name,
+                        const struct toystore_op *file, uint64_t new_parent, const char *new_name,
+                        fs_done_fn *done, void *arg);
 /* Handles a rename of `node` (0: none) that the kernel missed because the calling process was
  * killed first. The kernel still has the node under its old name, so a lookup of the new name will
  * get another node. */

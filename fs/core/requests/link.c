@@ -206,7 +206,7 @@ void fs_link(struct fs *fs, uint64_t id, uint64_t parent_id, const char *name, f
     if (error == 0 && !first && !fs_allows(fs, PROTOCOL_LINKS))
         error = -EPERM;
     if (error == 0)
-        error = new_name_key(parent, name, &key);
+        error = missing_name_key(parent, name, &key);
     if (error == 0)
         error = transient_check_move(inode, directory_of(inode, first), parent);
     if (error == 0)

@@ -2,6 +2,7 @@
  * references to an inode. */
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/entries/look.h"
+#include "fs/core/inodes/trash_check.h"
 #include "fs/core/listing/conflicts.h"
 #include "fs/core/listing/control.h"
 #include "fs/core/listing/snapshots.h"
@@ -39,7 +40,7 @@ struct lookup {
  *   PUBLISH     a new local file and a stored entry have the same name
  *   FIRST_NAME  this thread has just found the file at another name, which is read again
  *   OLD_NAME    this mount knows the inline file under another name, which is read again
- *   PARENT      the name is missing, so its directory may have been removed
+ *   PARENT      the name is missing, so its directory may have been removed, or be in the trash
  *   FAILED      the store could not answer */
 #define STATE(name) LOOKUP_##name
 #define TO(name)    (1u << LOOKUP_##name)
@@ -47,13 +48,13 @@ struct lookup {
     S(NEW, NULL, TO(READ) | TO(COMMITTED) | TO(END))                                               \
     S(COMMITTED, NULL, TO(READ) | TO(ABSENT) | TO(END))                                            \
     S(READ, lookup_read,                                                                           \
-      TO(FOUND) | TO(ABSENT) | TO(READ) | TO(PINNED) | TO(PUBLISH) | TO(FIRST_NAME) |              \
-          TO(OLD_NAME) | TO(PARENT) | TO(FAILED) | TO(END))                                        \
+      TO(FOUND) | TO(READ) | TO(PINNED) | TO(PUBLISH) | TO(FIRST_NAME) | TO(OLD_NAME) |            \
+          TO(PARENT) | TO(FAILED) | TO(END))                                                       \
     S(PINNED, NULL, TO(READ))                                                                      \
     S(PUBLISH, NULL, TO(READ))                                                                     \
     S(FIRST_NAME, NULL, TO(READ) | TO(END))                                                        \
     S(OLD_NAME, NULL, TO(FOUND) | TO(PINNED) | TO(END))                                            \
-    S(PARENT, NULL, TO(ABSENT))                                                                    \
+    S(PARENT, lookup_parent, TO(ABSENT))                                                           \
     S(FOUND, lookup_found, TO(END))                                                                \
     S(ABSENT, lookup_absent, TO(ABSENT) | TO(END))                                                 \
     S(FAILED, lookup_failed, TO(END))                                                              \
@@ -61,7 +62,8 @@ struct lookup {
 enum { LOOKUP_STATES(OPERATION_ENUM) };
 
 typedef void lookup_step_fn(struct lookup *lookup);
-static lookup_step_fn lookup_read, lookup_found, lookup_absent, lookup_failed, lookup_reply;
+static lookup_step_fn lookup_read, lookup_parent, lookup_found, lookup_absent, lookup_failed,
+    lookup_reply;
 
 /* Returns true if the lookup's state obeys these rules. The reply has an inode or an error, and no
  * inode is held before. A first name that is known to exist is not read again, so a lookup cannot
@@ -243,7 +245,7 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
     lookup_move(lookup, LOOKUP_FOUND);
 }
 
-static void lookup_on_quotas_known(void *arg, int error)
+static void lookup_on_known(void *arg, int error)
 {
     (void)error;
     lookup_move(arg, LOOKUP_ABSENT);
@@ -253,20 +255,17 @@ static void lookup_on_quotas_known(void *arg, int error)
  * itself. */
 static void lookup_absent(struct lookup *lookup)
 {
-    if (lookup->quota_waits++ >= 2 || !quotas_wait_to_create(lookup->fs, key_parent_of(lookup->key),
-                                                             lookup_on_quotas_known, lookup))
+    if (lookup->quota_waits++ >= 2 ||
+        !quotas_wait_to_create(lookup->fs, key_parent_of(lookup->key), lookup_on_known, lookup))
         lookup_end(lookup, NULL, -ENOENT);
 }
 
 /* Records whether another mount has removed the parent, so that a create which follows the failed
  * lookup is refused. */
-static void lookup_on_parent_read(void *arg, int error, const struct seen *seen)
+static void lookup_parent(struct lookup *lookup)
 {
-    struct lookup *lookup = arg;
-    if (error == 0)
-        inode_cache_reply(lookup->parent, seen);
-    lookup->parent->removed = error == -ENOENT || error == -ESTALE;
-    lookup_move(lookup, LOOKUP_ABSENT);
+    if (!trash_check_wait(lookup->parent, lookup_on_known, lookup))
+        lookup_move(lookup, LOOKUP_ABSENT);
 }
 
 /* Handles an entry that is missing, or belongs to another file than the local `inode`. If another
@@ -366,13 +365,8 @@ static void lookup_on_read(void *arg, int error, const struct seen *seen)
         lookup_move(lookup, LOOKUP_FAILED);
         return;
     }
-    if (error < 0 && lookup->parent != fs->root && !inode_fresh(lookup->parent)) {
-        lookup_move(lookup, LOOKUP_PARENT);
-        inode_revalidate_attr(lookup->parent, 0, lookup_on_parent_read, lookup);
-        return;
-    }
     if (error < 0) {
-        lookup_move(lookup, LOOKUP_ABSENT);
+        lookup_move(lookup, LOOKUP_PARENT);
         return;
     }
     seen_take(&lookup->seen, seen);

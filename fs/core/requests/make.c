@@ -190,7 +190,7 @@ static void make_put(struct fs *fs, uint64_t parent_id, const char *name, mode_t
 {
     struct inode *parent = inode_get(fs, parent_id);
     struct slice key = {0};
-    int error = new_name_key(parent, name, &key);
+    int error = missing_name_key(parent, name, &key);
     if (error == 0)
         error = quotas_check(fs, inode_prefix(parent));
     if (error < 0) {

@@ -414,7 +414,7 @@ static struct opening *make_in(struct inode *parent, const char *name, mode_t mo
                                struct fs_caller caller, fs_done_fn *done, void *arg)
 {
     struct slice key = {0};
-    int error = new_name_key(parent, name, &key);
+    int error = missing_name_key(parent, name, &key);
     if (error == 0)
         error = quotas_check(parent->fs, inode_prefix(parent));
     if (error < 0) {
