@@ -149,7 +149,8 @@ static bool wait_until_listed(struct store_client *client, struct taken *taken,
 
 /* ---- snapshots that are held while a command runs ---- */
 
-bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size)
+enum toystore_status snapshot_try_and_switch(struct store_client *client, char *why,
+                                             size_t why_size)
 {
     struct taken taken = {.status = TOYSTORE_UNAVAILABLE};
     struct stored_settings *stored = settings_fetch(client);
@@ -168,8 +169,14 @@ bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why
         snprintf(why, why_size, "%s", taken.why);
     else if (on)
         remote_be_at(client->remote, time_us);
+    return taken.status;
+}
+
+bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size)
+{
+    enum toystore_status status = snapshot_try_and_switch(client, why, why_size);
     /* The caller decides whether it can do without a snapshot, but not without a mount's files. */
-    client->exit_status = taken.status == STATUS_UNPUBLISHED ? EXIT_NO : EXIT_DONE;
+    client->exit_status = status == STATUS_UNPUBLISHED ? EXIT_NO : EXIT_DONE;
     if (client->exit_status != EXIT_DONE)
         client_say("cannot take a snapshot: %s", why);
     return remote_is_past(client->remote);
@@ -206,58 +213,6 @@ bool snapshot_hold_and_switch(struct store_client *client, uint64_t time_us)
         client_say("cannot hold the snapshot, so it may expire while it is read: %s", held.why);
     remote_be_at(client->remote, time_us);
     return true;
-}
-
-/* ---- snapshots for an undo ---- */
-
-struct undo {
-    const char *path;
-    uint64_t time_us;
-    enum history_refusal refusal;
-    char text[SNAPSHOT_TEXT_SIZE];
-};
-
-static bool hold_for_undo(struct store_client *client, struct stored_settings *stored, void *arg)
-{
-    struct undo *undo = arg;
-    struct history_settings *settings = &stored->settings;
-    const struct snapshot *found = history_find_time(settings, undo->time_us);
-    undo->refusal = found != NULL
-                        ? history_hold_for_undo(settings, found->at_us, slice_str(undo->path))
-                        : HISTORY_NO_SUCH_SNAPSHOT;
-    if (found != NULL)
-        history_time_text(settings->minute_us, undo->time_us, undo->text);
-    client->exit_status = undo->refusal == HISTORY_DONE ? EXIT_DONE : EXIT_NO;
-    return undo->refusal == HISTORY_DONE;
-}
-
-void snapshot_take_for_undo(struct store_client *client, const char *path,
-                            char ret_text[SNAPSHOT_TEXT_SIZE], char *why, size_t why_size)
-{
-    struct undo undo = {.path = path};
-    struct stored_settings *stored = settings_fetch(client);
-    bool lacks_room = stored != NULL && !history_has_room_for_undo(&stored->settings);
-    free(stored);
-    ret_text[0] = '\0';
-    if (lacks_room) {
-        snprintf(why, why_size,
-                 "too many snapshots are named or held; toystore log lists those of earlier "
-                 "removals, and toystore snapshot --release TIME ends one");
-        return;
-    }
-    if (!snapshot_take_and_switch(client, why, why_size)) {
-        if (why[0] == '\0')
-            snprintf(why, why_size, "snapshots are off");
-        return;
-    }
-    undo.time_us = remote_at_us(client->remote);
-    remote_be_at(client->remote, 0);
-    if (settings_change(client, hold_for_undo, &undo) == EXIT_DONE)
-        memcpy(ret_text, undo.text, sizeof undo.text);
-    else
-        snprintf(why, why_size, "%s",
-                 undo.refusal != HISTORY_DONE ? history_refusal_text(undo.refusal)
-                                              : "the history settings cannot be changed");
 }
 
 /* ---- named snapshots ---- */

@@ -22,10 +22,10 @@ bool snapshot_hold_and_switch(struct store_client *client, uint64_t time_us);
  * with the reason in `why`, which is empty if history is off. */
 bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size);
 
-/* Takes a snapshot before `path` is removed, and keeps it for a day. Sets `ret_text` to its time.
- * If that is not possible, `ret_text` is empty, and `why` has the reason. */
-void snapshot_take_for_undo(struct store_client *client, const char *path,
-                            char ret_text[SNAPSHOT_TEXT_SIZE], char *why, size_t why_size);
+/* Like snapshot_take_and_switch(), but leaves it to the caller to explain a failure. Returns the
+ * node's answer to the request. */
+enum toystore_status snapshot_try_and_switch(struct store_client *client, char *why,
+                                             size_t why_size);
 
 /* Takes a named snapshot as `toystore snapshot` does, but prints only failures and delays. Returns
  * the exit status. */

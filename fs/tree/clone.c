@@ -110,10 +110,13 @@ void task_end(struct task *task, const struct reply *failure)
 {
     struct clone *clone = task->clone;
     struct task *next_name = task->next_name;
-    if (failure != NULL)
+    if (failure != NULL) {
         report(clone, task->path, task->kind, failure);
-    else if (task->state == TASK_NEW && !task->was_there)
+    } else if (task->state == TASK_NEW && !task->was_there) {
         clone->options.totals->names++;
+        if (clone->options.on_copied != NULL)
+            clone->options.on_copied(clone->options.arg, task->inspected.attr.st_ino);
+    }
     leave_slot(task);
     task_finish(task, failure == NULL);
     clone_run(clone); /* does not end the clone while `next_name` has a slot */

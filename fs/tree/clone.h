@@ -88,6 +88,8 @@ struct clone_options {
     /* Runs for each entry that was not copied, or not all of it; `kind` is its S_IFMT. Returns
      * false to end the clone. */
     bool (*on_failure)(void *arg, const char *path, mode_t kind, const struct reply *failure);
+    /* Runs for each entry that was created, with the st_ino of its source. May be NULL. */
+    void (*on_copied)(void *arg, uint64_t inode);
     /* Runs for each topmost directory whose files automatic snapshots may omit. Returns false to
      * end the clone. May be NULL. */
     bool (*on_transient)(void *arg, const char *path);

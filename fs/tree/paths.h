@@ -5,6 +5,9 @@
 
 #include "base/map.h"
 
+/* The top-level directory for files and directories that have lost their names. */
+#define LOST_FOUND "lost+found"
+
 /* Returns a copy of the path `name` without empty and "." components, or NULL if it has a ".."
  * component. The caller frees the result. */
 char *path_clean(const char *name);

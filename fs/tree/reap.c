@@ -7,6 +7,7 @@
 #include "tree/reap_priv.h"
 
 #include "fs/core/store/fs_priv.h"
+#include "rules/delegation.h"
 #include "tree/journal.h"
 #include "vfs/vfs_cleanup.h"
 #include "vfs/vfs_install.h"
@@ -169,6 +170,16 @@ static void reap_find(struct reap *reap)
 
 /* ---- FILL ---- */
 
+/* Stops a deletion in place if another entry has taken the name of the tree. */
+static void check_top(struct reap *reap, const struct vfs_entry *top)
+{
+    if (!reap_is_in_place(reap) || (top->node != NULL && same_op(vfs_node_identity(top->node).file,
+                                                                 reap->options.in_place_file)))
+        return;
+    reap_record_failure(reap, "", -ECANCELED, "it was replaced", true);
+    reap->idle_passes = IDLE_PASSES_MAX - 1;
+}
+
 static void take_step(struct reap *reap, const struct walk_step *step)
 {
     struct item *parent = step->depth > 0 ? step->parent_data : reap->above;
@@ -185,8 +196,12 @@ static void take_step(struct reap *reap, const struct walk_step *step)
         item->depth = step->depth + 1;
         item->node = vfs_node_ref(step->entry->node);
         reap_items_add(&reap->entered, item);
+        if (step->depth == 0)
+            check_top(reap, step->entry);
     } else if (step->event == WALK_FILE) {
         struct item *item = reap_item_new(reap, parent, name);
+        if (step->depth == 0)
+            check_top(reap, step->entry);
         if (step->depth > 0 && !reap_is_in_place(reap) && !step->entry->siblings)
             item->version = step->entry->identity.version;
         item->state = op_none(&item->version) ? ITEM_LISTED : ITEM_READY;

@@ -1,8 +1,10 @@
 /* The states in which a reaper deletes the names of one round; see reap_priv.h. */
 #include "tree/reap_priv.h"
 
+#include "tree/bucket_rescue.h"
 #include "tree/directory_settings.h"
 #include "tree/journal.h"
+#include "vfs/bucket_settings.h"
 #include "vfs/vfs_cleanup.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
@@ -38,11 +40,43 @@ static void flag_on_stored(void *arg, const struct vfs_result *result)
     reap_call_end(item);
 }
 
-static bool flag_item(struct item *item)
+static bool flag_directory(struct item *item)
 {
     if (item->state == ITEM_LISTED)
         vfs_flag_in_trash(item->parent->node, item->name, item->node, flag_on_stored, item);
     return item->state == ITEM_LISTED;
+}
+
+static void bucket_on_rescued(void *arg, const struct vfs_result *result)
+{
+    struct item *item = arg;
+    const struct reap_options *options = &item->reap->options;
+    if (result->error == 0)
+        options->on_rescued(options->arg, (const char *)result->bytes.data);
+    reap_record_result(item->reap, item->name, result);
+    reap_call_end(item);
+}
+
+static void bucket_on_checked(void *arg, const struct vfs_result *result)
+{
+    struct item *item = arg;
+    if (result->error < 0)
+        item->state = ITEM_SETTLED;
+    if (result->error == -EPERM && !reap_is_in_place(item->reap)) {
+        bucket_rescue(item->parent->node, item->name, item->node, bucket_on_rescued, item);
+    } else if (!flag_directory(item)) {
+        reap_record_result(item->reap, item->name, result);
+        reap_call_end(item);
+    }
+}
+
+/* A bucket with versions is not flagged, so none of its entries is deleted. */
+static bool flag_item(struct item *item)
+{
+    if (item->state == ITEM_SETTLED || !bucket_is_marked(item->node))
+        return flag_directory(item);
+    vfs_check_removable(item->reap->options.vfs, path_of(item), bucket_on_checked, item);
+    return true;
 }
 
 static int compare_depths(const void *left, const void *right)

@@ -1,7 +1,6 @@
 /* Works on one entry of the trash list; see trash_job.h. */
 #include "tree/trash_job.h"
 
-#include "tree/reap.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
 
@@ -17,7 +16,9 @@ struct trash_job {
     char why[TRASH_FAILURE_SIZE_MAX + 1];
 };
 
-char *trash_copy_path(uint64_t id, struct slice target)
+/* Returns the path of a copy that is built beside `target`; see COPY_PREFIX. The caller frees it.
+ */
+static char *trash_copy_path(uint64_t id, struct slice target)
 {
     const uint8_t *slash = target.size > 0 ? memrchr(target.data, '/', target.size) : NULL;
     size_t size = slash != NULL ? (size_t)(slash + 1 - target.data) : 0;
@@ -64,6 +65,13 @@ static bool job_on_progress(void *arg, uint64_t removed)
            job->options.on_progress(job->options.arg, job->removed);
 }
 
+static void job_on_rescued(void *arg, const char *path)
+{
+    const struct trash_job *job = arg;
+    if (job->options.on_rescued != NULL)
+        job->options.on_rescued(job->options.arg, path);
+}
+
 static void job_on_reaped(void *arg, int error, const char *why)
 {
     job_end(arg,
@@ -82,12 +90,13 @@ static void job_reap(struct trash_job *job)
                                           .id = job->claim.entry.id,
                                           .is_paced = job->options.effort == TRASH_REAPS_PACED,
                                           .on_progress = job_on_progress,
+                                          .on_rescued = job_on_rescued,
                                           .done = job_on_reaped,
                                           .arg = job});
 }
 
-/* Continues after an unfinished copy was moved to the trash. A missing copy was published or never
- * begun, but its journal may still need deleting. */
+/* Continues after an unfinished copy was moved from beside its target to the trash. A copy that is
+ * missing there is in the trash already, or was published. */
 static void job_on_copy_moved(void *arg, const struct vfs_result *result)
 {
     struct trash_job *job = arg;
@@ -115,8 +124,8 @@ static void job_on_claimed(void *arg, int error, const char *why)
         char name[TRASH_NAME_SIZE], *path = trash_copy_path(entry->id, entry->path);
         trash_name_format(entry->id, name);
         vfs_move_to_trash(job->options.vfs,
-                          (struct vfs_path){.text = path, .flags = VFS_FOLLOW_PARENTS}, name,
-                          job_on_copy_moved, job);
+                          (struct vfs_path){.text = path, .flags = VFS_FOLLOW_PARENTS},
+                          (struct toystore_op){0}, name, job_on_copy_moved, job);
         free(path);
     } else {
         job_reap(job);

@@ -1,13 +1,13 @@
-/* trash_job: works on one entry of the trash list under a claim. It moves the remains of a copy
- * into the trash, deletes the tree (reap.h), and keeps the entry up to date for `toystore status`.
+/* trash_job: works on one entry of the trash list under a claim. It deletes the tree or the remains
+ * of the copy (reap.h), and keeps the entry up to date for `toystore status`.
  */
 #ifndef TOYSTORE_FS_TREE_TRASH_JOB_H
 #define TOYSTORE_FS_TREE_TRASH_JOB_H
 
-#include "tree/trash_claim.h"
-#include "vfs/vfs.h"
+#include "tree/reap.h"
 
-/* A copy is built beside its target, under this prefix and its name in the trash. */
+/* The release with protocol version 8 builds a copy beside its target, under this prefix and its
+ * name in the trash. */
 #define COPY_PREFIX ".toystore-clone-"
 
 enum trash_effort {
@@ -24,14 +24,12 @@ struct trash_job_options {
     /* Runs often, with the names that the job has deleted. Returns false to leave the rest to the
      * nodes. May be NULL. */
     bool (*on_progress)(void *arg, uint64_t removed);
+    bucket_rescued_fn *on_rescued; /* as for reap_start() */
     /* Errors: -ESTALE if another process has taken the entry first; those of reap_start(). */
     tree_done_fn *done;
     void *arg;
 };
 
 void trash_job_start(const struct trash_job_options *options);
-
-/* Returns the temporary path beside `target` at which clone `id` is built. The caller frees it. */
-char *trash_copy_path(uint64_t id, struct slice target);
 
 #endif

@@ -31,8 +31,9 @@ struct trash_keeper {
     struct trash_list list;
     struct sighting sightings[TRASH_ENTRIES_MAX];
     size_t sighting_count;
-    uint64_t found[TRASH_TREES_MAX]; /* by the search */
+    uint64_t found[TRASH_ENTRIES_MAX]; /* by the search */
     size_t found_count;
+    uint64_t unlisted; /* one of those that the trash list lacks, or 0 */
 };
 
 static void keeper_on_timer(void *arg);
@@ -85,7 +86,7 @@ static void job_on_done(void *arg, int error, const char *why)
 {
     struct trash_keeper *keeper = arg;
     (void)why;
-    if (error == 0 && keeper->found_count == TRASH_TREES_MAX)
+    if (error == 0 && keeper->found_count >= TRASH_TREES_MAX)
         keeper->search_due_ns = 0;
     keeper->face.after(keeper->face.arg, error == 0 || error == -ESTALE ? 0 : TICK_MS,
                        job_on_rested, keeper);
@@ -155,22 +156,27 @@ static int search_edit(void *arg, struct slice value, struct buf *out)
     struct trash_list *list = &keeper->list;
     uint64_t now_s = (uint64_t)(keeper->face.wall_ns(keeper->face.arg) / 1000000000);
     bool is_changed = !trash_list_decode(value, list);
-    for (size_t i = 0; i < keeper->found_count; i++)
-        if (trash_list_find(list, keeper->found[i]) == NULL)
-            is_changed |= trash_list_add(
-                list, &(struct trash_entry){.id = keeper->found[i], .progress_s = now_s});
+    keeper->unlisted = 0;
+    for (size_t i = 0; i < keeper->found_count; i++) {
+        if (trash_list_find(list, keeper->found[i]) != NULL)
+            continue;
+        keeper->unlisted = keeper->found[i];
+        is_changed |= trash_list_add(
+            list, &(struct trash_entry){.id = keeper->unlisted, .progress_s = now_s});
+    }
     trash_list_encode(list, out);
     return is_changed ? 0 : INTERNAL_RECORD_KEEP;
 }
 
-/* Ends the search of the trash. If the trash list cannot be updated, deletes one tree anyway. */
+/* Ends the search of the trash. If the trash list cannot be updated, deletes one unlisted tree
+ * anyway. A listed one may be the workspace of a running copy. */
 static void search_on_stored(void *arg, int error, const char *why, struct slice value)
 {
     struct trash_keeper *keeper = arg;
     (void)why;
     (void)value;
-    if (error < 0 && !is_ending(keeper))
-        start_job(keeper, &(struct trash_entry){.id = keeper->found[0]}, CLAIM_ADD);
+    if (error < 0 && keeper->unlisted != 0 && !is_ending(keeper))
+        start_job(keeper, &(struct trash_entry){.id = keeper->unlisted}, CLAIM_ADD);
     else
         vfs_free(keeper->vfs, keeper_on_vfs_freed, keeper);
 }
@@ -179,9 +185,10 @@ static void search_on_listed(void *arg, const struct vfs_result *result)
 {
     struct trash_keeper *keeper = arg;
     keeper->found_count = 0;
+    keeper->unlisted = 0;
     for (size_t i = 0; result->error == 0 && i < result->count; i++) {
         uint64_t id = trash_name_parse(result->entries[i].name);
-        if (id != 0 && keeper->found_count < TRASH_TREES_MAX)
+        if (id != 0 && keeper->found_count < TRASH_ENTRIES_MAX)
             keeper->found[keeper->found_count++] = id;
     }
     if (keeper->found_count > 0)

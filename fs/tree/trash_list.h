@@ -21,7 +21,7 @@ enum {
 /* Stored: never renumber. */
 enum trash_kind {
     TRASH_TREE, /* it is in the trash */
-    TRASH_COPY  /* it is beside `path`, and goes into the trash if its owner dies */
+    TRASH_COPY  /* it is being built for `path`, and is deleted if its owner dies */
 };
 
 struct trash_entry {

@@ -55,5 +55,6 @@ fs_names += [
   'vfs/vfs_trash.c',
   'vfs/vfs_uploads.c',
   'vfs/vfs_walk.c',
+  'vfs/vfs_workspace.c',
   'vfs/vfs_write.c',
 ]

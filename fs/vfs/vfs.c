@@ -384,3 +384,12 @@ void vfs_finish(struct vfs_call *call, int outcome)
     else
         deliver(call);
 }
+
+void vfs_finish_like(void *arg, const struct vfs_result *result)
+{
+    struct vfs_call *call = arg;
+    call->result.status = result->status;
+    if (result->error < 0)
+        call->result.why = vfs_text(call, slice_str(result->why));
+    vfs_finish(call, result->error);
+}

@@ -163,6 +163,8 @@ void vfs_call_start_at_path(struct vfs_call *call, vfs_step_fn *found, bool writ
 /* Ends the call with `outcome` (0: success) and delivers its result. Restarts the call instead
  * after VFS_AGAIN, and if possible after -ESTALE from a race with another client. */
 void vfs_finish(struct vfs_call *call, int outcome);
+/* Ends the call `arg` with the error and cause of another call's result. */
+vfs_done_fn vfs_finish_like;
 /* Returns VFS_AGAIN if vfs_finish() can restart the call once more, and otherwise `error`. */
 int vfs_again_or(const struct vfs_call *call, int error);
 /* Returns true if `error` is -ESTALE from a race with another client. */

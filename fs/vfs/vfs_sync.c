@@ -2,7 +2,6 @@
 #include "vfs/vfs_sync.h"
 
 #include "fs/core/content/file_id.h"
-#include "fs/core/entries/trash.h"
 #include "fs/core/inodes/transient.h"
 #include "vfs/vfs_priv.h"
 
@@ -18,6 +17,8 @@ struct rename_call {
     struct vfs_node *to_dir; /* a reference */
     const char *to_name;
     unsigned flags; /* FS_RENAME_ */
+    bool is_at_trash;
+    struct toystore_op file; /* that the source must be; none: any */
 };
 
 static struct rename_call *rename_of(struct vfs_call *call)
@@ -30,8 +31,13 @@ static void rename_now(struct vfs_call *call)
     const struct rename_call *move = rename_of(call);
     vfs_directory_changes(call->dir);
     vfs_directory_changes(move->to_dir);
-    fs_rename(call->vfs->fs, call->dir->id, call->name, move->to_dir->id, move->to_name,
-              move->flags, finish_with_answer, call);
+    if (move->is_at_trash && vfs_kind(call->node) == S_IFDIR)
+        fs_rename_at_trash(call->vfs->fs, call->dir->id, call->name,
+                           &vfs_inode(call->node)->seen.file, move->to_dir->id, move->to_name,
+                           finish_with_answer, call);
+    else
+        fs_rename(call->vfs->fs, call->dir->id, call->name, move->to_dir->id, move->to_name,
+                  move->flags, finish_with_answer, call);
 }
 
 static void rename_on_target_read(void *arg, const struct fs_answer *answer)
@@ -50,12 +56,14 @@ static void rename_on_target_read(void *arg, const struct fs_answer *answer)
 static void rename_on_walked(struct vfs_call *call)
 {
     const struct rename_call *move = rename_of(call);
-    bool staged = key_is_trash(inode_key(vfs_inode(move->to_dir))) ||
+    bool staged = move->is_at_trash ||
                   transient_setting(vfs_inode(move->to_dir)) == SNAPSHOTS_STAGING ||
                   (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
     bool directory = vfs_kind(call->node) == S_IFDIR;
     if (call->dir == NULL || (directory && !staged && call->dir->id != move->to_dir->id))
         vfs_finish(call, -EINVAL);
+    else if (!op_none(&move->file) && !op_equal(&move->file, &vfs_inode(call->node)->seen.file))
+        vfs_finish(call, -ECANCELED);
     else if (directory)
         fs_lookup(call->vfs->fs, move->to_dir->id, move->to_name, vfs_caller, rename_on_target_read,
                   call);
@@ -68,28 +76,36 @@ static void rename_release(struct vfs_call *call)
     vfs_node_unref(rename_of(call)->to_dir);
 }
 
-static void rename_with(struct vfs *vfs, struct vfs_path from, struct vfs_path to, unsigned flags,
-                        vfs_done_fn *done, void *arg)
+static void rename_with(struct vfs *vfs, struct vfs_path from, struct vfs_path to,
+                        struct rename_call wanted, vfs_done_fn *done, void *arg)
 {
     static const struct vfs_call_kind kind = {.release = rename_release};
-    struct rename_call *move = base_alloc(sizeof *move);
+    struct rename_call *move = base_copy(&wanted, sizeof wanted);
     vfs_call_init(&move->call, &kind, vfs, from, done, arg);
     move->to_dir = vfs_node_ref(to.at ? to.at : &vfs->root);
     move->to_name = vfs_text(&move->call, slice_str(to.text));
-    move->flags = flags;
     vfs_call_start_at_path(&move->call, rename_on_walked, true);
 }
 
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
                 void *arg)
 {
-    rename_with(vfs, from, to, 0, done, arg);
+    rename_with(vfs, from, to, (struct rename_call){0}, done, arg);
 }
 
 void vfs_rename_exclusive(struct vfs *vfs, struct vfs_path from, struct vfs_path to,
                           vfs_done_fn *done, void *arg)
 {
-    rename_with(vfs, from, to, FS_RENAME_NOREPLACE, done, arg);
+    rename_with(vfs, from, to, (struct rename_call){.flags = FS_RENAME_NOREPLACE}, done, arg);
+}
+
+void vfs_rename_at_trash(struct vfs *vfs, struct vfs_path from, struct toystore_op file,
+                         struct vfs_path to, vfs_done_fn *done, void *arg)
+{
+    rename_with(
+        vfs, from, to,
+        (struct rename_call){.flags = FS_RENAME_NOREPLACE, .is_at_trash = true, .file = file}, done,
+        arg);
 }
 
 /* ---- resumable writes ---- */

@@ -13,6 +13,10 @@ void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_d
 /* Like vfs_rename(), but fails with -EEXIST if `to` exists. */
 void vfs_rename_exclusive(struct vfs *vfs, struct vfs_path from, struct vfs_path to,
                           vfs_done_fn *done, void *arg);
+/* Like vfs_rename_exclusive(), into or out of the trash (vfs_trash.h). -ECANCELED: `from` does not
+ * have the FILEID `file`; none allows any. */
+void vfs_rename_at_trash(struct vfs *vfs, struct vfs_path from, struct toystore_op file,
+                         struct vfs_path to, vfs_done_fn *done, void *arg);
 
 /* Opens an existing regular file for vfs_write(), vfs_copy() and vfs_commit(), and keeps its
  * contents. */

@@ -37,53 +37,63 @@ void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *don
     vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), check_on_walked, false);
 }
 
+/* ---- vfs_make_trash() ---- */
+
+static void make_on_confirmed(struct vfs_call *call, int error, struct vfs_node *dead)
+{
+    vfs_describe(call, call->node);
+    vfs_finish(call, error == 0 && dead != NULL ? -EIO : error);
+}
+
+/* Makes the trash durable: otherwise a power cut could leave a tree in it without a path. */
+static void make_on_found(void *arg, const struct vfs_result *result)
+{
+    struct vfs_call *call = arg;
+    if (result->error < 0) {
+        vfs_finish_like(call, result);
+        return;
+    }
+    call->node = vfs_node_ref(result->node);
+    vfs_confirm(call, call->node, make_on_confirmed);
+}
+
+static void make_start(struct vfs_call *call)
+{
+    vfs_hidden(call->vfs, TRASH_NAME, VFS_MISSING_IS_MADE, make_on_found, call);
+}
+
+void vfs_make_trash(struct vfs *vfs, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start(vfs_call_new(vfs, (struct vfs_path){0}, done, arg), make_start);
+}
+
 /* ---- vfs_move_to_trash() ---- */
 
 struct trashing {
     struct vfs_call call;
+    struct toystore_op file;
     const char *name;
-    struct vfs_node *trash; /* a reference */
 };
 
-static struct trashing *trashing_of(struct vfs_call *call)
+static void trashing_on_renamed(void *arg, const struct vfs_result *result)
 {
-    return container_of(call, struct trashing, call);
-}
-
-/* Ends the call with the result of another one. */
-static void finish_like(void *arg, const struct vfs_result *result)
-{
-    struct vfs_call *call = arg;
-    call->result.status = result->status;
+    struct vfs_result explained = *result;
     if (result->error == -EPERM && result->status == TOYSTORE_OK)
-        call->result.why = has_versions;
-    else if (result->error < 0)
-        call->result.why = vfs_text(call, slice_str(result->why));
-    vfs_finish(call, result->error);
+        explained.why = has_versions;
+    vfs_finish_like(arg, &explained);
 }
 
-/* Renames the entry into the trash, which is durable by now: otherwise a power cut could leave the
- * tree without a path. */
-static void trashing_on_confirmed(struct vfs_call *call, int error, struct vfs_node *dead)
-{
-    const struct trashing *trashing = trashing_of(call);
-    if (error < 0 || dead != NULL)
-        vfs_finish(call, error < 0 ? error : -EIO);
-    else
-        vfs_rename_exclusive(call->vfs, (struct vfs_path){.at = call->dir, .text = call->name},
-                             (struct vfs_path){.at = trashing->trash, .text = trashing->name},
-                             finish_like, call);
-}
-
-static void trashing_on_found(void *arg, const struct vfs_result *result)
+static void trashing_on_made(void *arg, const struct vfs_result *result)
 {
     struct vfs_call *call = arg;
-    if (result->error < 0) {
-        finish_like(call, result);
-        return;
-    }
-    trashing_of(call)->trash = vfs_node_ref(result->node);
-    vfs_confirm(call, result->node, trashing_on_confirmed);
+    const struct trashing *trashing = container_of(call, struct trashing, call);
+    if (result->error < 0)
+        vfs_finish_like(call, result);
+    else
+        vfs_rename_at_trash(call->vfs, (struct vfs_path){.at = call->dir, .text = call->name},
+                            trashing->file,
+                            (struct vfs_path){.at = result->node, .text = trashing->name},
+                            trashing_on_renamed, call);
 }
 
 static void trashing_on_walked(struct vfs_call *call)
@@ -91,7 +101,7 @@ static void trashing_on_walked(struct vfs_call *call)
     if (call->dir == NULL)
         vfs_finish(call, -EBUSY);
     else
-        vfs_hidden(call->vfs, TRASH_NAME, VFS_MISSING_IS_MADE, trashing_on_found, call);
+        vfs_make_trash(call->vfs, trashing_on_made, call);
 }
 
 static void trashing_start(struct vfs_call *call)
@@ -99,17 +109,12 @@ static void trashing_start(struct vfs_call *call)
     vfs_walk(call, VFS_WALK_EXISTS, trashing_on_walked);
 }
 
-static void trashing_release(struct vfs_call *call)
+void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, struct toystore_op file,
+                       const char *name, vfs_done_fn *done, void *arg)
 {
-    vfs_node_unref(trashing_of(call)->trash);
-}
-
-void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, const char *name, vfs_done_fn *done,
-                       void *arg)
-{
-    static const struct vfs_call_kind kind = {.release = trashing_release};
     struct trashing *trashing = base_alloc(sizeof *trashing);
-    vfs_call_init(&trashing->call, &kind, vfs, path, done, arg);
+    vfs_call_init(&trashing->call, NULL, vfs, path, done, arg);
+    trashing->file = file;
     trashing->name = vfs_text(&trashing->call, slice_str(name));
     vfs_call_start(&trashing->call, trashing_start);
 }
@@ -119,6 +124,7 @@ void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, const char *name, 
 struct entry_call {
     struct vfs_call call;
     struct toystore_op expected; /* a FILEID, or a version */
+    bool is_flagged;             /* the wanted state of a directory */
     vfs_step_fn *next;
 };
 
@@ -160,10 +166,11 @@ static void flag_on_read(void *arg, int error, const struct seen *seen)
     if (error == 0 &&
         (seen->kind != TOYSTORE_DIRECTORY || !op_equal(&seen->file, expected_of(call))))
         error = -ENOENT;
-    if (error < 0)
+    bool is_flagged = container_of(call, struct entry_call, call)->is_flagged;
+    if (error < 0 || (!is_flagged && !seen_is_in_trash(seen)))
         vfs_finish(call, error);
     else
-        dir_flag_in_trash(call->vfs->fs, call->key, seen, flag_on_put, call);
+        dir_flag_in_trash(call->vfs->fs, call->key, seen, is_flagged, flag_on_put, call);
 }
 
 static void flag_read(struct vfs_call *call)
@@ -173,6 +180,16 @@ static void flag_read(struct vfs_call *call)
 
 void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,
                        vfs_done_fn *done, void *arg)
+{
+    entry_call_start(parent, name,
+                     (struct entry_call){.expected = vfs_inode(directory)->seen.file,
+                                         .is_flagged = true,
+                                         .next = flag_read},
+                     done, arg);
+}
+
+void vfs_unflag_in_trash(struct vfs_node *parent, const char *name,
+                         const struct vfs_node *directory, vfs_done_fn *done, void *arg)
 {
     entry_call_start(
         parent, name,

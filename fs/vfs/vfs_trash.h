@@ -6,19 +6,25 @@
 
 /* Looks up the hidden directory of trees that await deletion. -ENOENT: it was never created. */
 void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
+/* Like vfs_find_trash(), but creates it if necessary. It is then durable. */
+void vfs_make_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
 /* Like vfs_stat(), but fails with -EPERM if `path` is an S3 bucket that has object versions. */
 void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 /* Moves an entry into the trash as `name`, which must be unused. For a directory, that is atomic
- * and durable. Errors: -EBUSY for the root; -EPERM for a bucket with versions. */
-void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, const char *name, vfs_done_fn *done,
-                       void *arg);
+ * and durable. Errors: -EBUSY for the root; -EPERM for a bucket with versions; -ECANCELED as for
+ * vfs_rename_at_trash(). */
+void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, struct toystore_op file,
+                       const char *name, vfs_done_fn *done, void *arg);
 
-/* The next two functions change an entry of `parent`, which must be the top of a tree in the trash,
+/* The next functions change an entry of `parent`, which must be the top of a tree in the trash,
  * or have been flagged by vfs_flag_in_trash(). */
 
 /* Durably flags `directory`, so that it cannot be renamed. -ENOENT: it is no longer `name`. */
 void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,
                        vfs_done_fn *done, void *arg);
+/* Removes that flag, if `directory` has it. */
+void vfs_unflag_in_trash(struct vfs_node *parent, const char *name,
+                         const struct vfs_node *directory, vfs_done_fn *done, void *arg);
 /* Deletes an entry that VFS_LIST_NAMES has given a `version`, with a single put. Updates neither
  * the times of `parent` nor any quota. -ECANCELED: the entry has changed. */
 void vfs_discard(struct vfs_node *parent, const char *name, struct toystore_op version,

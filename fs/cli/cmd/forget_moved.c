@@ -6,7 +6,6 @@
 #include "rules/history_settings.h"
 #include "rules/key.h"
 #include "tree/paths.h"
-#include "tree/trash_job.h"
 
 /* The functions that take a search return false if a read fails, after printing the cause. */
 struct search {
@@ -93,11 +92,12 @@ void moved_versions_report(const struct moved_versions *moved, const char *path)
         client_say("%s: an old version may remain in the snapshot of %s, in which its directory "
                    "has another path, as after a rename or during toystore cp -r or rm -r",
                    quote_name(path), time);
-        client_say("find that path with toystore diff %s or ls --at (a copy is named " COPY_PREFIX
-                   "ID), and forget the file there too. A tree that was being removed has no path: "
-                   "let the snapshot expire, or release it by the name that toystore history "
-                   "shows. Repeat this command until this warning is gone",
-                   time);
+        client_say(
+            "find that path with toystore diff %s or ls --at, and forget the file there too. "
+            "A tree that was being copied or removed has no path: let the snapshot expire, "
+            "or release it by the name that toystore history shows. Repeat this command "
+            "until this warning is gone",
+            time);
     }
     if (moved->is_unknown)
         client_complain(path,

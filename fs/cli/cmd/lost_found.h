@@ -5,8 +5,7 @@
 
 #include "cli/cli.h"
 #include "client/check_call.h"
-
-#define LOST_FOUND "lost+found"
+#include "tree/paths.h"
 
 /* Returns the number of findings that it has acted on, after which the report is out of date.
  * Prints each repair and each failure to standard error. */

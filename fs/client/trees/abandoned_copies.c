@@ -1,33 +1,17 @@
 /* Cleans up after `cp` processes that have died, which no longer renew their heartbeat. */
 #include "client/trees/copy_tree.h"
 
-#include "client/store_io.h"
+#include "client/trash_reading.h"
 #include "client/waiting.h"
-#include "fs/core/store/internal_record.h"
 #include "tree/trash_job.h"
-#include "vfs/vfs_install.h"
 
 #include <stdlib.h>
 
 enum { WATCH_MS = 20000, POLL_MS = 500 };
 
-struct reading {
-    struct reply reply; /* its `text` is the record */
-    struct trash_list list;
-};
-
-static void reading_on_read(void *arg, int error, const char *why, struct slice value)
+static int read_list(struct store_io *io, struct trash_reading *reading)
 {
-    struct reading *reading = arg;
-    reply_store(&reading->reply, &(struct vfs_result){.error = error, .why = why, .bytes = value});
-    trash_list_decode(slice_of(reading->reply.text, error == 0 ? value.size : 0), &reading->list);
-}
-
-static int read_list(struct store_io *io, struct reading *reading)
-{
-    reply_clear(&reading->reply);
-    internal_record_read(vfs_face(io->vfs), KEY_TRASH_LIST, reading_on_read, reading);
-    return store_io_wait(io, &reading->reply) == 0
+    return trash_reading_fetch(io, reading) == 0
                ? EXIT_DONE
                : client_complain("cannot read the list of unfinished copies", reading->reply.why);
 }
@@ -52,7 +36,7 @@ static void withdraw_on_done(void *arg, int error, const char *why)
 static int withdraw(struct store_io *io, const struct trash_entry *entry)
 {
     struct reply reply = {0};
-    char *path = trash_copy_path(entry->id, entry->path);
+    char *path = base_string(entry->path);
     trash_job_start(&(struct trash_job_options){.vfs = io->vfs,
                                                 .entry = *entry,
                                                 .claim = CLAIM_TAKE,
@@ -61,7 +45,8 @@ static int withdraw(struct store_io *io, const struct trash_entry *entry)
                                                 .arg = &reply});
     int status = store_io_wait(io, &reply) == 0 ? EXIT_DONE : client_complain(path, reply.why);
     if (status == EXIT_DONE)
-        client_say("removed %s, which an interrupted copy has left", quote_name(path));
+        client_say("removed the unfinished %s, which an interrupted copy has left",
+                   quote_name(path));
     reply_clear(&reply);
     free(path);
     return status;
@@ -69,7 +54,7 @@ static int withdraw(struct store_io *io, const struct trash_entry *entry)
 
 int copies_withdraw_abandoned(struct store_client *client, const char *target)
 {
-    struct reading *first = base_alloc(sizeof *first), *last = base_alloc(sizeof *last);
+    struct trash_reading *first = base_alloc(sizeof *first), *last = base_alloc(sizeof *last);
     struct trash_list *suspects = &first->list;
     struct store_io io;
     store_io_open_durable(&io, client->remote, VFS_QUOTAS_COUNT);

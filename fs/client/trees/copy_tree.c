@@ -1,6 +1,7 @@
 /* Copies a tree; see copy_tree.h. The first failure ends the copy. */
 #include "client/trees/copy_tree.h"
 
+#include "client/census.h"
 #include "client/cluster_version.h"
 #include "client/interrupt.h"
 #include "client/lookup.h"
@@ -20,8 +21,13 @@ struct copier {
     uint64_t at_us; /* 0: the source is the current files */
     bool may_lack_files;
     struct store_io source, target;
+    struct stat checked;    /* the source, before the snapshot */
+    struct reply directory; /* of the target */
     struct progress progress;
-    bool is_done;
+    struct census census; /* of a directory that is copied from the current files */
+    bool has_census;
+    struct copying *cloned; /* it waits for the second census */
+    bool is_woken;          /* the copy is cloned, or has ended */
     int status;
 };
 
@@ -36,10 +42,13 @@ static bool copy_on_failure(void *arg, const char *path, mode_t kind, const stru
     struct copier *copier = arg;
     (void)kind;
     if (failure->error == -ENOENT && copier->at_us == 0 && *path != '\0')
-        return true; /* it was removed since it was listed */
+        return true; /* it was removed since it was listed, or the census finds it */
     char *whole = path_join(copier->copy->source, path);
     progress_end(&copier->progress);
-    client_say("cannot copy %s: %s", quote_name(*whole ? whole : "/"), failure->why);
+    if (failure->error == -ENOENT && copier->at_us != 0) /* a snapshot loses no name */
+        report_path(copier->copy->target, COPY_REMOVED);
+    else
+        client_say("cannot copy %s: %s", quote_name(*whole ? whole : "/"), failure->why);
     free(whole);
     copier->status = exit_of(failure);
     return false;
@@ -68,12 +77,26 @@ static bool copy_on_progress(void *arg)
     return !interrupt_is_pending();
 }
 
+static void copy_on_copied(void *arg, uint64_t inode)
+{
+    struct copier *copier = arg;
+    if (copier->has_census)
+        census_note_copied(&copier->census, inode);
+}
+
+static void copy_on_cloned(void *arg, struct copying *copy)
+{
+    struct copier *copier = arg;
+    copier->cloned = copy;
+    copier->is_woken = true;
+}
+
 static void copy_on_done(void *arg, enum copy_outcome outcome, const struct reply *failure)
 {
     struct copier *copier = arg;
     const char *target = copier->copy->target;
     progress_end(&copier->progress);
-    copier->is_done = true;
+    copier->is_woken = true;
     if (failure != NULL)
         report_path(target, failure->why);
     if (outcome == COPY_UNDECIDED) {
@@ -87,30 +110,33 @@ static void copy_on_done(void *arg, enum copy_outcome outcome, const struct repl
     }
 }
 
-static int run_copy(struct copier *copier)
+static int run_copy(struct copier *copier, struct vfs_path from)
 {
-    struct remote *remote = copier->client->remote;
     struct scratch_map links = {.scratch = spill_space()};
-    if (copier->at_us != 0)
-        store_io_open_at(&copier->source, remote, copier->at_us);
-    else
-        store_io_open(&copier->source, remote);
-    store_io_open_durable(&copier->target, remote, VFS_QUOTAS_ENFORCE);
     interrupt_defer();
     waiting_for("the copy %s", quote_name(copier->copy->target));
-    copy_start(&(struct copy_options){
-        .clone = {.source = copier->source.vfs,
-                  .from = {.text = copier->copy->source, .flags = VFS_FOLLOW_PARENTS},
-                  .links = &links,
-                  .totals = &copier->copy->totals,
-                  .on_failure = copy_on_failure,
-                  .on_transient = copy_on_transient,
-                  .on_progress = copy_on_progress,
-                  .arg = copier},
-        .target = copier->target.vfs,
-        .path = copier->copy->target,
-        .done = copy_on_done});
-    bool is_connected = store_io_run(&copier->target, &copier->is_done);
+    copy_start(&(struct copy_options){.clone = {.source = copier->source.vfs,
+                                                .from = from,
+                                                .links = &links,
+                                                .totals = &copier->copy->totals,
+                                                .on_failure = copy_on_failure,
+                                                .on_copied = copy_on_copied,
+                                                .on_transient = copy_on_transient,
+                                                .on_progress = copy_on_progress,
+                                                .arg = copier},
+                                      .target = copier->target.vfs,
+                                      .directory = copier->directory.node,
+                                      .path = copier->copy->target,
+                                      .on_cloned = copy_on_cloned,
+                                      .done = copy_on_done});
+    bool is_connected = store_io_run(&copier->target, &copier->is_woken);
+    if (is_connected && copier->cloned != NULL) {
+        progress_end(&copier->progress);
+        bool is_whole = !copier->has_census || census_report_missed(&copier->census) == 0;
+        copier->is_woken = false;
+        copy_continue(copier->cloned, is_whole && !interrupt_is_pending());
+        is_connected = store_io_run(&copier->target, &copier->is_woken);
+    }
     waiting_end();
     scratch_map_free(&links);
     if (!is_connected) {
@@ -119,16 +145,16 @@ static int run_copy(struct copier *copier)
         report_path(copier->copy->target, "if it exists, it is complete");
         return EXIT_INDETERMINATE;
     }
-    if (store_io_close(&copier->target))
-        store_io_close(&copier->source);
     return copier->status;
 }
 
 /* ---- before the copy ---- */
 
 /* Checks that the source exists, and is a directory only with -r. Returns an exit status. */
-static int check_source(struct store_client *client, const struct tree_copy *copy)
+static int check_source(struct copier *copier)
 {
+    struct store_client *client = copier->client;
+    const struct tree_copy *copy = copier->copy;
     struct lookup found;
     int status = EXIT_DONE;
     if (!lookup_run(client, LOOKUP_ENTRY, copy->source, &found)) {
@@ -137,11 +163,12 @@ static int check_source(struct store_client *client, const struct tree_copy *cop
         client_complain(copy->source, "this is a directory; copy it with cp -r");
         status = EXIT_NO;
     }
+    copier->checked = found.attr;
     lookup_free(&found);
     return status;
 }
 
-/* Fails early if `target` exists, since taking the snapshot for the copy may need a minute. */
+/* Fails early if `target` exists, before the snapshot is taken. */
 static int check_target(struct store_client *client, const char *target)
 {
     struct lookup found;
@@ -156,32 +183,19 @@ static int check_target(struct store_client *client, const char *target)
     return status;
 }
 
-/* Refuses a target inside the source: without a snapshot, the walk would enter its own copy. */
-static int check_target_is_outside(struct store_client *client, const struct tree_copy *copy)
+/* The copy goes into the directory that this finds, even if that is renamed later. */
+static int find_directory(struct copier *copier)
 {
-    struct store_io io;
-    struct reply source = {0}, parent = {0};
-    char *above = base_string(path_parent(copy->target));
-    store_io_open(&io, client->remote);
-    vfs_stat(io.vfs, (struct vfs_path){.text = copy->source, .flags = VFS_FOLLOW_PARENTS},
-             reply_store, &source);
-    vfs_stat(io.vfs, (struct vfs_path){.text = above, .flags = VFS_FOLLOW}, reply_store, &parent);
-    store_io_wait(&io, &source);
-    store_io_wait(&io, &parent);
-    const struct reply *failed = source.error < 0 ? &source : parent.error < 0 ? &parent : NULL;
-    int status = failed != NULL ? client_exit_of_errno(failed->error) : EXIT_DONE;
-    if (failed != NULL) {
-        report_path(failed == &source ? copy->source : above, failed->why);
-    } else if (vfs_node_is_within(parent.node, source.node)) {
-        report_path(copy->target, "a directory can be copied into itself only from a snapshot; "
-                                  "see toystore config history");
-        status = EXIT_NO;
-    }
-    reply_clear(&source);
-    reply_clear(&parent);
-    store_io_close(&io);
+    const char *target = copier->copy->target;
+    char *above = base_string(path_parent(target));
+    vfs_stat(copier->target.vfs, (struct vfs_path){.text = above, .flags = VFS_FOLLOW}, reply_store,
+             &copier->directory);
     free(above);
-    return status;
+    int error = store_io_wait(&copier->target, &copier->directory);
+    if (error < 0)
+        report_path(target,
+                    error == -ENOENT ? "its directory does not exist" : copier->directory.why);
+    return error == 0 ? EXIT_DONE : error == -EIO ? EXIT_NO_QUORUM : exit_of(&copier->directory);
 }
 
 static int take_snapshot(struct copier *copier)
@@ -199,7 +213,43 @@ static int take_snapshot(struct copier *copier)
         return client_complain("cannot take a snapshot of the source", why);
     client_say(
         "snapshots are off, so files that change during the copy are copied as they are then");
-    return check_target_is_outside(client, copier->copy);
+    return EXIT_DONE;
+}
+
+/* Copies the directory that was checked, and not one that has taken its name since. A file may be
+ * replaced by another, since that is how programs update it. */
+static int copy_checked_source(struct copier *copier)
+{
+    struct remote *remote = copier->client->remote;
+    struct vfs_path from = {.text = copier->copy->source, .flags = VFS_FOLLOW_PARENTS};
+    struct reply found = {0};
+    int status = EXIT_NO;
+    if (copier->at_us != 0)
+        store_io_open_at(&copier->source, remote, copier->at_us);
+    else
+        store_io_open(&copier->source, remote);
+    copier->may_lack_files = copier->at_us != 0 && !snapshot_is_complete(remote, copier->at_us);
+    vfs_stat(copier->source.vfs, from, reply_store, &found);
+    int error = store_io_wait(&copier->source, &found);
+    bool is_directory = error == 0 && S_ISDIR(found.attr.st_mode);
+    if (error < 0 && error != -ENOENT) {
+        client_say("cannot copy %s: %s", quote_name(*from.text ? from.text : "/"), found.why);
+        status = exit_of(&found);
+    } else if (error < 0 || ((is_directory || S_ISDIR(copier->checked.st_mode)) &&
+                             found.attr.st_ino != copier->checked.st_ino)) {
+        report_path(from.text,
+                    "it was renamed or replaced while the command waited; nothing was created");
+    } else {
+        copier->has_census = is_directory && copier->at_us == 0;
+        if (copier->has_census)
+            census_take(&copier->census, &copier->source, found.node);
+        status = run_copy(copier, is_directory ? (struct vfs_path){.at = found.node} : from);
+    }
+    census_free(&copier->census);
+    reply_clear(&found);
+    if (copier->target.state != STORE_IO_DISCONNECTED)
+        store_io_close(&copier->source);
+    return status;
 }
 
 int copy_tree(struct store_client *client, struct tree_copy *copy)
@@ -209,19 +259,23 @@ int copy_tree(struct store_client *client, struct tree_copy *copy)
                             .at_us = remote_at_us(client->remote),
                             .progress = {.verb = "copied", .has_no_total = true}};
     remote_be_strict(client->remote);
-    int status = check_source(client, copy);
+    int status = check_source(&copier);
     remote_be_at(client->remote, 0);
     if (status == EXIT_DONE && !cluster_must_allow(client, PROTOCOL_FRAMES, "cp"))
         status = client->exit_status;
     if (status == EXIT_DONE)
         status = check_target(client, copy->target);
+    if (status != EXIT_DONE)
+        return status;
+    store_io_open_durable(&copier.target, client->remote, VFS_QUOTAS_ENFORCE);
+    status = find_directory(&copier);
     if (status == EXIT_DONE)
         status = copies_withdraw_abandoned(client, copy->target);
     if (status == EXIT_DONE && copier.at_us == 0)
         status = take_snapshot(&copier);
-    if (status != EXIT_DONE)
-        return status;
-    copier.may_lack_files =
-        copier.at_us != 0 && !snapshot_is_complete(client->remote, copier.at_us);
-    return run_copy(&copier);
+    if (status == EXIT_DONE)
+        status = copy_checked_source(&copier);
+    reply_clear(&copier.directory);
+    store_io_close(&copier.target);
+    return status;
 }

@@ -15,7 +15,7 @@ struct tree_copy {
  * snapshots off, from the current files. Prints failures, and returns an exit status. */
 int copy_tree(struct store_client *client, struct tree_copy *copy);
 
-/* Moves the partial copies of dead `cp` processes into the trash: those to `target`, or with NULL
+/* Has the nodes delete the partial copies of dead `cp` processes: those to `target`, or with NULL
  * all. Takes 20 s if there is such a copy. Returns an exit status. */
 int copies_withdraw_abandoned(struct store_client *client, const char *target);
 

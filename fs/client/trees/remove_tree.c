@@ -1,16 +1,20 @@
-/* Removes a tree; see remove_tree.h. Every guard comes before the first change. */
+/* Removes a tree; see remove_tree.h.
+ *
+ * The snapshot may take minutes. The command therefore remembers the FILEID of the tree, checks its
+ * guards again afterwards, and removes only that tree, and only if the snapshot has it too. */
 #include "client/trees/remove_tree.h"
 
+#include "client/cluster_version.h"
 #include "client/interrupt.h"
-#include "client/mirror_sources.h"
-#include "client/overlay/receivers.h"
 #include "client/progress.h"
 #include "client/snapshot_settings.h"
-#include "client/snapshots.h"
+#include "client/trees/removal_guards.h"
+#include "client/trees/undo_snapshot.h"
 #include "client/waiting.h"
 #include "core/state/body_types.h"
+#include "fs/core/store/fs_priv.h"
 #include "fs/core/store/report_decode.h"
-#include "tree/reap.h"
+#include "rules/delegation.h"
 #include "tree/trash_job.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
@@ -18,16 +22,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define REPLACED "it was renamed or replaced while the command waited; nothing was removed"
+
 struct remover {
     struct store_client *client;
     struct tree_removal *removal;
     struct store_io io;
     struct reply parent, found;
-    struct vfs_path entry; /* in `parent` */
-    char *path;            /* without symbolic links */
+    struct vfs_path entry;   /* in `parent` */
+    char *path;              /* without symbolic links */
+    struct toystore_op file; /* its FILEID at the first check */
+    struct undo_snapshot undo;
+    char *short_node; /* see find_short_node() */
     uint64_t id;
     struct progress progress;
     struct reply freeing; /* its outcome */
+    bool has_rescued;
 };
 
 /* Prints why a call has failed, and returns the exit status. */
@@ -37,12 +47,36 @@ static int fail(const struct remover *remover, const struct reply *reply)
     return reply->error == -EPERM ? EXIT_NO : client_exit_of_errno(reply->error);
 }
 
-/* ---- guards ---- */
+static int refuse_replaced(const struct remover *remover)
+{
+    report_path(remover->removal->path, REPLACED);
+    return EXIT_NO;
+}
 
-static int find_tree(struct remover *remover)
+/* ---- checks ---- */
+
+/* Reads remover->entry. The first call decides which file is to be removed. */
+static int check_entry(struct remover *remover)
+{
+    bool is_first = op_none(&remover->file);
+    reply_clear(&remover->found);
+    vfs_check_removable(remover->io.vfs, remover->entry, reply_store, &remover->found);
+    int error = store_io_wait(&remover->io, &remover->found);
+    if (error < 0)
+        return error == -ENOENT && !is_first ? refuse_replaced(remover)
+                                             : fail(remover, &remover->found);
+    struct toystore_op file = vfs_node_identity(remover->found.node).file;
+    if (is_first)
+        remover->file = file;
+    return op_equal(&file, &remover->file) ? EXIT_DONE : refuse_replaced(remover);
+}
+
+/* Finds the tree by its path, and applies all guards. */
+static int check_tree(struct remover *remover)
 {
     const char *path = remover->removal->path, *slash = strrchr(path, '/');
     char *parent = base_string(path_parent(path));
+    reply_clear(&remover->parent);
     vfs_stat(remover->io.vfs, (struct vfs_path){.text = parent, .flags = VFS_FOLLOW}, reply_store,
              &remover->parent);
     free(parent);
@@ -50,88 +84,39 @@ static int find_tree(struct remover *remover)
         return fail(remover, &remover->parent);
     remover->entry =
         (struct vfs_path){.at = remover->parent.node, .text = slash ? slash + 1 : path};
-    vfs_check_removable(remover->io.vfs, remover->entry, reply_store, &remover->found);
-    if (store_io_wait(&remover->io, &remover->found) < 0)
-        return fail(remover, &remover->found);
     parent = vfs_node_path(remover->parent.node);
-    remover->path = path_join(parent, remover->entry.text);
+    char *real_path = path_join(parent, remover->entry.text);
     free(parent);
-    return EXIT_DONE;
+    bool has_moved = remover->path != NULL && strcmp(remover->path, real_path) != 0;
+    if (remover->path == NULL)
+        remover->path = real_path;
+    else
+        free(real_path);
+    int status = has_moved ? refuse_replaced(remover) : check_entry(remover);
+    if (status == EXIT_DONE)
+        status = removal_check_mirrors(remover->client, &remover->io, remover->path, path);
+    if (status == EXIT_DONE && S_ISDIR(remover->found.attr.st_mode))
+        status = removal_check_buckets(&remover->io, remover->found.node, path);
+    return status;
 }
 
-/* Returns true if `path` or a directory above it has this hash. */
-static bool is_at_or_below(const char *path, uint32_t hash)
+/* The tree may have been elsewhere at the time of the snapshot, and have come back since. A
+ * snapshot that has expired already, as on a full disk, is a lasting obstacle. */
+static int check_snapshot(struct remover *remover)
 {
-    char *above = base_string(slice_str(path));
-    bool is_found = mirror_name_of(above).path == hash;
-    while (!is_found && *above != '\0') {
-        above[path_parent(above).size] = '\0';
-        is_found = mirror_name_of(above).path == hash;
-    }
-    free(above);
-    return is_found;
-}
-
-/* Returns true if the directory of a mirror is at or below `path`. Earlier releases record no path,
- * so the tree is then searched. A failure becomes the outage of `receivers`. */
-static bool contains_directory(struct receivers *receivers, const char *path, uint32_t hash)
-{
-    struct reply source = {0};
-    const char *recorded = map_get(&receivers->paths, slice_of(&hash, sizeof hash));
-    if (recorded == NULL && mirror_source_read(receivers->io, hash, &source) == 0 &&
-        source.text[0] != '\0')
-        recorded = source.text;
-    char *found = recorded == NULL ? receivers_search(receivers, hash, path) : NULL;
-    bool contains = recorded != NULL ? path_is_within(recorded, path) : found != NULL;
-    free(found);
-    reply_clear(&source);
-    return contains;
-}
-
-/* A source may lose any directory below its own. A receiver must equal its source. */
-static bool concerns_mirror(const char *path, const struct history_settings *settings,
-                            struct receivers *receivers)
-{
-    for (size_t i = 0; i < settings->name_count; i++) {
-        struct mirror_name name;
-        if (!mirror_name_parse(settings->names[i].text, &name))
-            continue;
-        bool receives = name.state == CUT_RECEIVING || name.state == CUT_RECEIVED;
-        if (is_at_or_below(path, name.path) ? receives || name.path == mirror_name_of(path).path
-                                            : contains_directory(receivers, path, name.path))
-            return true;
-    }
-    return false;
-}
-
-static bool has_mirrors(const struct history_settings *settings)
-{
-    struct mirror_name name;
-    for (size_t i = 0; i < settings->name_count; i++)
-        if (mirror_name_parse(settings->names[i].text, &name))
-            return true;
-    return false;
-}
-
-static int check_mirrors(struct remover *remover)
-{
-    struct receivers receivers = {0};
-    struct stored_settings *stored = settings_fetch(remover->client);
-    if (stored == NULL)
-        return remover->client->exit_status;
-    if (has_mirrors(&stored->settings))
-        receivers_read(&remover->io, &receivers);
-    int status = EXIT_DONE;
-    if (concerns_mirror(remover->path, &stored->settings, &receivers)) {
-        report_path(remover->removal->path,
-                    "this would remove a mirror's directory, or change a receiver; end the mirror "
-                    "first, as toystore-mirror(7) describes");
-        status = EXIT_NO;
-    } else if (receivers.outage.error < 0) {
-        status = client_complain("cannot check for mirrors", receivers.outage.why);
-    }
-    receivers_free(&receivers);
-    free(stored);
+    struct store_io past;
+    struct reply found = {0};
+    store_io_open_at(&past, remover->client->remote, remover->undo.time_us);
+    vfs_stat(past.vfs, (struct vfs_path){.text = remover->path}, reply_store, &found);
+    int error = store_io_wait(&past, &found), status = EXIT_DONE;
+    if (past.state == STORE_IO_EXPIRED)
+        remover->undo = (struct undo_snapshot){.why = "it has expired at once"};
+    else if (error < 0 && error != -ENOENT && error != -ENOTDIR)
+        status = fail(remover, &found);
+    else if (error < 0 || !same_op(vfs_node_identity(found.node).file, remover->file))
+        status = refuse_replaced(remover);
+    reply_clear(&found);
+    store_io_close(&past);
     return status;
 }
 
@@ -150,6 +135,15 @@ static bool free_in_place_on_progress(void *arg, uint64_t removed)
     return free_on_progress(arg, ((struct remover *)arg)->removal->freed + removed);
 }
 
+static void free_on_rescued(void *arg, const char *path)
+{
+    struct remover *remover = arg;
+    progress_end(&remover->progress);
+    client_say("%s: an S3 bucket in it has object versions, which may be locked, and is now %s",
+               quote_name(remover->removal->path), quote_name(path));
+    remover->has_rescued = true;
+}
+
 static void free_on_done(void *arg, int error, const char *why)
 {
     reply_store(&((struct remover *)arg)->freeing,
@@ -164,7 +158,7 @@ static int wait_until_freed(struct remover *remover, const char *rest)
     waiting_end();
     progress_end(&remover->progress);
     if (error == 0)
-        return EXIT_DONE;
+        return remover->has_rescued ? EXIT_NO : EXIT_DONE;
     client_say("%s: not all of it is freed: %s; %s", quote_name(remover->removal->path),
                remover->freeing.why, rest);
     return EXIT_NO; /* even after an outage, whose status would say that nothing was changed */
@@ -180,6 +174,7 @@ static int free_in_trash(struct remover *remover)
         .claim = CLAIM_ADD,
         .effort = remover->removal->waits ? TRASH_REAPS : TRASH_LEAVES_TO_NODES,
         .on_progress = free_on_progress,
+        .on_rescued = free_on_rescued,
         .done = free_on_done,
         .arg = remover});
     return wait_until_freed(remover, "the cluster goes on with it");
@@ -192,6 +187,7 @@ static int free_in_place(struct remover *remover)
     reap_start(&(struct reap_options){.vfs = remover->io.vfs,
                                       .id = remover->id,
                                       .in_place = remover->entry,
+                                      .in_place_file = remover->file,
                                       .on_progress = free_in_place_on_progress,
                                       .done = free_on_done,
                                       .arg = remover});
@@ -219,56 +215,99 @@ static char *find_short_node(struct remote *remote)
     return name;
 }
 
-static void explain_undo(const struct remover *remover, const char *why)
+#define UNDO_YIELDS "there is no undo once its space is needed, because a disk of %s is almost full"
+
+static void warn_before_removal(struct remover *remover)
+{
+    const char *shown = remover->removal->path;
+    if (remover->undo.time_us != 0)
+        remover->short_node = find_short_node(remover->client->remote);
+    if (remover->short_node != NULL)
+        client_say("removing %s; " UNDO_YIELDS, quote_name(shown), quote_name(remover->short_node));
+    else if (remover->undo.time_us == 0)
+        client_say("removing %s without an undo, because no snapshot can be kept: %s",
+                   quote_name(shown), remover->undo.why);
+}
+
+static void explain_undo(const struct remover *remover)
 {
     const struct tree_removal *removal = remover->removal;
-    char *short_node = removal->undo[0] != '\0' ? find_short_node(remover->client->remote) : NULL;
-    if (short_node != NULL)
-        client_say("removed %s; there is no undo once its space is needed, because a disk of %s is "
-                   "almost full; until then: toystore undelete --at %s %s",
-                   quote_name(removal->path), quote_name(short_node), removal->undo,
-                   quote_shell_operand(slice_str(remover->path)));
+    if (remover->short_node != NULL)
+        client_say("removed %s; " UNDO_YIELDS "; until then: toystore undelete --at %s %s",
+                   quote_name(removal->path), quote_name(remover->short_node), removal->undo,
+                   client_quote_key(remover->client, remover->path));
     else if (removal->undo[0] != '\0')
         client_say("removed %s; to undo this within a day: toystore undelete --at %s %s",
                    quote_name(removal->path), removal->undo,
-                   quote_shell_operand(slice_str(remover->path)));
+                   client_quote_key(remover->client, remover->path));
     else if (removal->takes_snapshot)
         client_say("removed %s; there is no undo, because no snapshot could be kept: %s",
-                   quote_name(removal->path), why);
+                   quote_name(removal->path), remover->undo.why);
     else
         client_say("removed %s; there is no undo, because of --no-snapshot",
                    quote_name(removal->path));
-    free(short_node);
 }
 
-/* Returns an exit status, and sets *ret_is_in_trash if the tree is still to be freed. */
-static int remove_name(struct remover *remover, bool *ret_is_in_trash)
+/* Unlinks the version that was checked last. A file that is being written is checked again. */
+static int remove_file(struct remover *remover)
 {
+    enum { TRIES_MAX = 100 };
     struct reply reply = {0};
-    char name[TRASH_NAME_SIZE];
-    bool is_directory = S_ISDIR(remover->found.attr.st_mode);
-    trash_name_format(remover->id, name);
-    if (is_directory)
-        vfs_move_to_trash(remover->io.vfs, remover->entry, name, reply_store, &reply);
-    else
-        vfs_remove(remover->io.vfs, remover->entry, VFS_UNLINK, NULL, reply_store, &reply);
-    int error = store_io_wait(&remover->io, &reply);
-    int status = error == 0                         ? EXIT_DONE
-                 : error == -ENOSPC && is_directory ? free_in_place(remover)
-                                                    : fail(remover, &reply);
-    *ret_is_in_trash = error == 0 && is_directory;
+    int error = -ECANCELED, status = EXIT_DONE;
+    for (unsigned i = 0; error == -ECANCELED && i < TRIES_MAX; i++) {
+        reply_clear(&reply);
+        if (i > 0 && (status = check_entry(remover)) != EXIT_DONE)
+            return status;
+        vfs_remove(remover->io.vfs, remover->entry, VFS_UNLINK,
+                   &(struct vfs_condition){.if_version = remover->found.version}, reply_store,
+                   &reply);
+        error = store_io_wait(&remover->io, &reply);
+    }
+    status = error == 0 ? EXIT_DONE : fail(remover, &reply);
     reply_clear(&reply);
     return error == -EPIPE ? EXIT_INDETERMINATE : status;
 }
 
-static int remove_found_tree(struct remover *remover)
+/* Returns an exit status, and sets *ret_is_in_trash if the tree is still to be freed. */
+static int remove_directory(struct remover *remover, bool *ret_is_in_trash)
+{
+    struct reply reply = {0};
+    char name[TRASH_NAME_SIZE];
+    trash_name_format(remover->id, name);
+    vfs_move_to_trash(remover->io.vfs, remover->entry, remover->file, name, reply_store, &reply);
+    int error = store_io_wait(&remover->io, &reply);
+    int status = error == 0                                ? EXIT_DONE
+                 : error == -ENOSPC                        ? free_in_place(remover)
+                 : error == -ECANCELED || error == -ENOENT ? refuse_replaced(remover)
+                                                           : fail(remover, &reply);
+    *ret_is_in_trash = error == 0;
+    if (error == 0) /* until then, a mount may go by its cache, and let programs create files */
+        store_io_sleep(&remover->io, FRESH_MS);
+    reply_clear(&reply);
+    return error == -EPIPE ? EXIT_INDETERMINATE : status;
+}
+
+/* Takes the snapshot, and then checks everything again. */
+static int prepare_undo(struct remover *remover)
+{
+    int status = undo_snapshot_take(remover->client, remover->path, &remover->undo);
+    if (status == EXIT_DONE && remover->undo.time_us != 0)
+        status = check_snapshot(remover);
+    if (status == EXIT_DONE)
+        status = check_tree(remover);
+    if (status == EXIT_DONE)
+        warn_before_removal(remover);
+    else
+        undo_snapshot_release(remover->client, remover->path, &remover->undo);
+    memcpy(remover->removal->undo, remover->undo.text, sizeof remover->undo.text);
+    return status;
+}
+
+static int remove_checked_tree(struct remover *remover)
 {
     struct tree_removal *removal = remover->removal;
     struct remote *remote = remover->client->remote;
-    char why[600] = "";
     bool is_in_trash = false;
-    if (removal->takes_snapshot)
-        snapshot_take_for_undo(remover->client, remover->path, removal->undo, why, sizeof why);
     struct logged_change logged =
         removal->undo[0] != '\0'
             ? change_describe("rm", "removed %s after the snapshot %s", remover->path,
@@ -276,10 +315,13 @@ static int remove_found_tree(struct remover *remover)
             : change_describe("rm", "removed %s without a snapshot", remover->path);
     interrupt_defer();
     change_log_begin(remote, &logged);
-    int status = change_log_end(remote, &logged, remove_name(remover, &is_in_trash));
+    int status = change_log_end(remote, &logged,
+                                S_ISDIR(remover->found.attr.st_mode)
+                                    ? remove_directory(remover, &is_in_trash)
+                                    : remove_file(remover));
     removal->is_removed = status == EXIT_DONE;
     if (removal->is_removed)
-        explain_undo(remover, why);
+        explain_undo(remover);
     return is_in_trash ? free_in_trash(remover) : status;
 }
 
@@ -296,15 +338,16 @@ int remove_tree(struct store_client *client, struct tree_removal *removal)
     remote_be_strict(client->remote);
     store_io_open_durable(&remover.io, client->remote, VFS_QUOTAS_COUNT);
     remover.id = trash_id_new(vfs_face(remover.io.vfs));
-    int status = find_tree(&remover);
+    int status = check_tree(&remover);
+    if (status == EXIT_DONE && removal->takes_snapshot)
+        status = prepare_undo(&remover);
     if (status == EXIT_DONE)
-        status = check_mirrors(&remover);
-    if (status == EXIT_DONE)
-        status = remove_found_tree(&remover);
+        status = remove_checked_tree(&remover);
     reply_clear(&remover.freeing);
     reply_clear(&remover.found);
     reply_clear(&remover.parent);
     free(remover.path);
+    free(remover.short_node);
     store_io_close(&remover.io);
     return status;
 }

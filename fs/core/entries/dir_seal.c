@@ -139,10 +139,12 @@ void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
     put_with_seal(fs, key, seen, 0, done, arg);
 }
 
-void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen,
+void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen, bool is_flagged,
                        toystore_done_fn *done, void *arg)
 {
-    put_with_seal(fs, key, seen, FLAG_IN_TRASH, done, arg);
+    struct seen unflagged = *seen;
+    unflagged.attributes.flags &= ~FLAG_IN_TRASH;
+    put_with_seal(fs, key, &unflagged, is_flagged ? FLAG_IN_TRASH : 0, done, arg);
 }
 
 static void seal_on_flag_cleared(void *arg, const struct toystore_result *result)

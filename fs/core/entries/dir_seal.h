@@ -21,8 +21,8 @@ enum parent_verdict dir_seal_judge(int error, const struct seen *seen);
 /* Removes the seal from the directory `seen` at `key`, unless the directory has changed since. */
 void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
                      toystore_done_fn *done, void *arg);
-/* Likewise, and durably adds FLAG_IN_TRASH (entries/trash.h). */
-void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen,
+/* Likewise, and durably adds FLAG_IN_TRASH (entries/trash.h), or else removes that too. */
+void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen, bool is_flagged,
                        toystore_done_fn *done, void *arg);
 
 #endif

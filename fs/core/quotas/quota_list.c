@@ -112,6 +112,11 @@ void quotas_account(struct fs *fs, struct slice directory, const struct slice *o
     if (fs->quotas == NULL)
         return;
     change.first_us = fs_now_ns(fs) / 1000;
+    if (fs->quotas->held_for != NULL) {
+        if (other == NULL) /* else a file only gets another name within the private tree */
+            quota_report_merge(&fs->quotas->held, &change);
+        return;
+    }
     quotas_find_above(fs, directory, &above);
     if (other != NULL && above.count > 0)
         quotas_find_above(fs, *other, &shared);

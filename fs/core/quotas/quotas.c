@@ -10,12 +10,13 @@
 
 /* ---- usage ---- */
 
-static uint64_t discount_of(struct fs *fs, const struct quota *quota, enum quota_kind kind)
+/* Returns true if the quota is on or above `directory`, which may be NULL. */
+static bool covers(struct fs *fs, const struct quota *quota, const struct blob *directory)
 {
     struct above above = {.count = 0};
-    if (fs->quotas->discounted)
-        quotas_find_above(fs, blob_slice(fs->quotas->discounted), &above);
-    return quotas_include(&above, quota) ? fs->quotas->discount[kind] : 0;
+    if (directory != NULL)
+        quotas_find_above(fs, blob_slice(directory), &above);
+    return quotas_include(&above, quota);
 }
 
 /* Returns the estimated usage of a quota in bytes or files: the last figure from the counting node,
@@ -23,8 +24,14 @@ static uint64_t discount_of(struct fs *fs, const struct quota *quota, enum quota
 static uint64_t used_now(struct fs *fs, const struct quota *quota, enum quota_kind kind)
 {
     uint64_t most = quota->used[kind] + quota->told.added[kind] + quota->change.added[kind];
-    return most - min_u64(most, quota->told.removed[kind] + quota->change.removed[kind] +
-                                    discount_of(fs, quota, kind));
+    uint64_t removed = quota->told.removed[kind] + quota->change.removed[kind];
+    if (covers(fs, quota, fs->quotas->discounted))
+        removed += fs->quotas->discount[kind];
+    if (covers(fs, quota, fs->quotas->held_for)) {
+        most += fs->quotas->held.added[kind];
+        removed += fs->quotas->held.removed[kind];
+    }
+    return most - min_u64(most, removed);
 }
 
 static bool is_full(struct fs *fs, const struct quota *quota)
@@ -235,6 +242,49 @@ void quotas_discount_end(struct fs *fs, bool freed)
     blob_unref(&quotas->discounted);
 }
 
+void quotas_hold(struct fs *fs, struct slice directory)
+{
+    if (fs->quotas == NULL)
+        return;
+    assert(fs->quotas->held_for == NULL);
+    fs->quotas->held_for = blob_copy(directory);
+}
+
+struct quota_report quotas_end_hold(struct fs *fs)
+{
+    struct quota_report held = {0};
+    if (fs->quotas != NULL) {
+        held = fs->quotas->held;
+        fs->quotas->held = (struct quota_report){0};
+        blob_unref(&fs->quotas->held_for);
+    }
+    return held;
+}
+
+void quotas_count_tree(struct fs *fs, struct slice directory, int count,
+                       const struct quota_report *size)
+{
+    struct quota_report change = {0};
+    uint64_t *amounts = count > 0 ? change.added : change.removed;
+    for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
+        amounts[k] = size->added[k] - min_u64(size->added[k], size->removed[k]);
+    quotas_account(fs, directory, NULL, change);
+}
+
+int quotas_check_excess(struct fs *fs, struct slice directory)
+{
+    struct above above = {.count = 0};
+    if (quotas_are_enforced(fs))
+        quotas_find_above(fs, directory, &above);
+    for (size_t i = 0; i < above.count; i++)
+        for (enum quota_kind k = 0; above.quotas[i]->known && k < QUOTA_KINDS; k++) {
+            uint64_t used = used_now(fs, above.quotas[i], k);
+            if (used > 0 && quota_is_full(used - 1, above.quotas[i]->limits[k]))
+                return -EDQUOT;
+        }
+    return 0;
+}
+
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes,
                        unsigned links)
 {
@@ -284,6 +334,7 @@ void quotas_free(struct fs *fs)
         fs->face.cancel(fs->face.arg, quotas->timer);
     quotas_free_list(quotas);
     blob_unref(&quotas->discounted);
+    blob_unref(&quotas->held_for);
     free(quotas);
     fs->quotas = NULL;
 }

@@ -77,6 +77,18 @@ void quotas_discount(struct fs *fs, struct slice directory, unsigned files, uint
 /* Ends the discount, if any. With `freed`, accounts for it as removed: at most one file. */
 void quotas_discount_end(struct fs *fs, bool freed);
 
+/* Holds back all further changes of this file system, which builds a private tree for `directory`.
+ * No count would find that tree. Its checks take the changes as made in `directory`. */
+void quotas_hold(struct fs *fs, struct slice directory);
+/* Ends quotas_hold(), if any, and returns the changes, which are accounted for nowhere. */
+struct quota_report quotas_end_hold(struct fs *fs);
+/* Accounts for a tree whose `size` is from quotas_end_hold(). `count` is 1 or -1. */
+void quotas_count_tree(struct fs *fs, struct slice directory, int count,
+                       const struct quota_report *size);
+/* Like quotas_check(), after a change that has been accounted for: a quota may be used up, but not
+ * exceeded. */
+int quotas_check_excess(struct fs *fs, struct slice directory);
+
 /* For statfs: gets the limit and free space of the tightest quota on or above the directory.
  * Returns false if there is none. */
 bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,

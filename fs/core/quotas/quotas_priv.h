@@ -40,6 +40,8 @@ struct quotas {
     uint64_t timer;
     struct blob *discounted; /* the directory of quotas_discount(), or NULL */
     uint64_t discount[QUOTA_KINDS];
+    struct blob *held_for;    /* the directory of quotas_hold(), or NULL */
+    struct quota_report held; /* the changes since then */
 };
 
 /* The quotas that apply to one directory. */

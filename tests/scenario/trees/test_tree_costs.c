@@ -31,7 +31,8 @@ static unsigned round_trips_to_remove(const char *path, enum trash_effort effort
     trash_name_format(id, name);
     vfs_check_removable(vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     assert_int_equal(wait_for_reply(&reply), 0);
-    vfs_move_to_trash(vfs, (struct vfs_path){.text = path}, name, reply_store, &reply);
+    vfs_move_to_trash(vfs, (struct vfs_path){.text = path}, (struct toystore_op){0}, name,
+                      reply_store, &reply);
     assert_int_equal(wait_for_reply(&reply), 0);
     trash_job_start(&(struct trash_job_options){.vfs = vfs,
                                                 .entry = {.id = id, .path = slice_str(path)},

@@ -141,8 +141,8 @@ static void removal_detach(struct tree_worker *worker)
     trash_name_format(worker->trash_id, name);
     if (record_of(worker)->removal == CHANGE_NONE)
         record_of(worker)->removal = CHANGE_BEGUN;
-    vfs_move_to_trash(worker->vfs, (struct vfs_path){.text = worker->path}, name,
-                      removal_on_detached, worker);
+    vfs_move_to_trash(worker->vfs, (struct vfs_path){.text = worker->path}, (struct toystore_op){0},
+                      name, removal_on_detached, worker);
 }
 
 /* The pause lets the programs enter the tree first. */

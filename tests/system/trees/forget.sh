@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A snapshot that is taken during cp -r or rm -r has the tree under a temporary name, or in the trash.
+# A snapshot that is taken during cp -r or rm -r has the tree in the trash.
 # history --forget must not report a complete erasure while a version remains there, or in a renamed directory.
 # shellcheck source=tests/system/trees/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -16,15 +16,6 @@ put_secret() { # PATH BYTES
 is_on_disk() { grep -rqaF -- "$(head -c 40 "secrets/$1")" d[123]; }
 forget() { says 0 "erased from all" history --forget "$1"; }
 
-# hook COMMAND PATTERN...: starts a new hook_relay.py, and sets $relay to its address.
-relays=10
-hook() {
-    relays=$((relays + 1))
-    relay=$(host $relays)
-    python3 "$trees_tests/hook_relay.py" "$relay" "$(host 1)" "$@" >"relay$relays.log" 2>&1 &
-    pid_of[relay$relays]=$!
-    wait_for 30 grep -q listening "relay$relays.log" || die "the relay does not start"
-}
 snapshot_at() { hook "toystore --node $(host 1) snapshot $1" "${@:2}"; } # NAME PATTERN...
 
 names_snapshot() { # PATH: the snapshot of the latest hook has a version
@@ -35,9 +26,9 @@ names_snapshot() { # PATH: the snapshot of the latest hook has a version
 put_secret source/inner/small 3000
 put_secret source/inner/large 2000000
 put_secret source/inner/listed 3000
-snapshot_at copying '*toystore-clone*' copy
+snapshot_at copying '*/copy' copy
 says 0 "" --node "$relay" cp -r source copy
-staged=$(toystore ls --at copying | grep -o '\.toystore-clone-[0-9a-f]*') || die "the snapshot has no unfinished copy"
+prints source/ ls --at copying
 for name in small large; do
     toystore rm copy/inner/$name && toystore put copy/inner/$name later || die "$name cannot be replaced"
 done
@@ -47,12 +38,10 @@ for name in small large; do
     forget source/inner/$name
     names_snapshot copy/inner/$name
     is_on_disk $name || die "the snapshot does not keep the copy of $name"
-    forget "$staged/inner/$name"
-    is_on_disk $name && fail "the copy of $name remains on a disk"
 done
+says 0 "" snapshot --release copying
 says 0 "" rm copy/inner/listed
 forget copy/inner/listed
-says 1 "" get --at copying "$staged/inner/listed"
 
 # A tree in the trash, before its first file is deleted.
 says 0 "" put removed/inner/note earlier

@@ -23,6 +23,7 @@ says 0 "deleted one by one" rm -r labelled
 says 1 "" ls labelled
 toystore rm -r small 2>"$work/rm.log" || fail "rm -r exits with $?"
 grep -q 'removed small; there is no undo' "$work/rm.log" || fail "rm -r promises an undo on a full disk"
+grep -q 'removing small.* undo' "$work/rm.log" || fail "rm -r does not say first that there is no undo"
 says 0 "removed large" rm -r --no-wait large
 says 0 "removed filler" rm -r filler
 toystore snapshot --release keeps-the-disk-full || fail "the snapshot is not released"

@@ -6,7 +6,6 @@ start_cluster 3 --partitions 16
 grow source 10 150 40000
 count() { toystore --json du "$1" | json_number files; }
 is_absent() { toystore ls "$1" >/dev/null 2>&1; [ $? = 1 ]; }
-is_staged() { toystore ls | grep -q toystore-clone; }
 
 # start CONDITION COMMAND...: runs the command until the condition holds, and stops it there.
 start() {
@@ -26,15 +25,20 @@ end_with() { # SIGNAL STATUS
     [ $status = "$2" ] || fail "SIG$1 gives the status $status"
 }
 
-start is_staged cp -r source copy
-end_with INT 130
-is_absent copy && ! is_staged || fail "an interrupted copy has left something"
+start_copy() { # stops in the middle of the copy
+    hook "touch $work/reached$((relays + 1))" '*/d5' '*/f70'
+    start "[ -e $work/reached$relays ]" --node "$relay" cp -r source copy
+}
 
-start is_staged cp -r source copy
+start_copy
+end_with INT 130
+prints source/ ls
+
+start_copy
 end_with KILL 137
 is_absent copy || fail "a killed copy has appeared"
 says 0 "which an interrupted copy has left" cp -r source copy
-! is_staged && [ "$(count copy)" = 1500 ] || fail "the repeated copy"
+[ "$(count copy)" = 1500 ] || fail "the repeated copy"
 ends_clean "after the copies"
 
 start "is_absent copy" rm -r copy

@@ -1,0 +1,17 @@
+/* The reasons for which `toystore rm -r` refuses a tree, wherever in it they lie. Each guard prints
+ * its refusal for `shown`, the path as the user gave it, and returns an exit status. A guard that
+ * cannot check refuses. */
+#ifndef TOYSTORE_FS_CLIENT_TREES_REMOVAL_GUARDS_H
+#define TOYSTORE_FS_CLIENT_TREES_REMOVAL_GUARDS_H
+
+#include "client/store_io.h"
+
+/* Refuses a tree that has a mirror's directory, or is in a receiver. `path` has no symbolic links.
+ */
+int removal_check_mirrors(struct store_client *client, struct store_io *io, const char *path,
+                          const char *shown);
+/* Refuses a tree with an S3 bucket that has object versions below its `top`. Reads the tree only if
+ * the store has bucket settings for a directory that is not at the top level. */
+int removal_check_buckets(struct store_io *io, struct vfs_node *top, const char *shown);
+
+#endif

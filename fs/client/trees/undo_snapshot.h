@@ -1,0 +1,25 @@
+/* undo_snapshot: the snapshot that `toystore rm -r` takes first, and keeps for a day.
+ *
+ * An obstacle that passes, such as a stalled mount, is waited out. A lasting one waives the undo:
+ * snapshots are off, a disk is full, too many are kept, or all attempts have failed for 5 minutes.
+ */
+#ifndef TOYSTORE_FS_CLIENT_TREES_UNDO_SNAPSHOT_H
+#define TOYSTORE_FS_CLIENT_TREES_UNDO_SNAPSHOT_H
+
+#include "client/client.h"
+#include "rules/history_settings.h"
+
+struct undo_snapshot {
+    uint64_t time_us;              /* 0: the undo is waived */
+    char text[SNAPSHOT_TEXT_SIZE]; /* its time, or empty */
+    char why[600];                 /* it is waived */
+};
+
+/* Takes and keeps the snapshot for the removal of `path`, or waives it. Returns an exit status; a
+ * failure, which it prints, means that the connection is lost. */
+int undo_snapshot_take(struct store_client *client, const char *path, struct undo_snapshot *ret);
+/* Ends the keeping, if the removal has changed nothing. A failure only keeps the snapshot. */
+void undo_snapshot_release(struct store_client *client, const char *path,
+                           const struct undo_snapshot *undo);
+
+#endif
