@@ -121,7 +121,8 @@ static char *spell_here(const struct cli *cli, const struct working_directory *h
 
 /* ---- the refusal ---- */
 
-/* cp and mirror change no source, but they give its contents to another key. */
+/* cp and mirror change no source, but they give its contents to another key. undelete --missing
+ * counts even when it only lists, because it prints commands with the user's spelling. */
 static bool changes_key(const struct cli *cli, const struct command *command)
 {
     if (command->run == run_quota)
