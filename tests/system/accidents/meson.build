@@ -3,6 +3,9 @@ accident_runs = {
   'hidden_rollback': ['--story', 'hidden_rollback', '1', '5'],
   'old_index': ['--story', 'old_index', '1', '2'],
   'trusted_status': ['--story', 'trusted_status', '1', '2', '6'],
+  'replaced_tree': ['--story', 'replaced_tree', '1'],
+  'nested_bucket': ['--story', 'nested_bucket', '1'],
+  'pried_copy': ['--story', 'pried_copy', '1'],
   'mixed': ['1', '2', '3'],
 }
 foreach name, arguments : accident_runs
@@ -11,3 +14,5 @@ endforeach
 # Only tests/run --long runs this suite. It multiplies the timeout by 20, which covers the hour.
 test('accidents_hour', bash, args: [files('run.sh'), '--minutes', '60'], suite: 'soak', timeout: 300,
   is_parallel: false, env: system_env)
+test('accidents_trees_half_hour', bash, args: [files('run.sh'), '--story', 'trees', '--minutes', '30'], suite: 'soak',
+  timeout: 300, is_parallel: false, env: system_env)
