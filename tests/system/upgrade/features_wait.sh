@@ -42,7 +42,7 @@ restart 2 toystored
 umount "$work/old" && wait "${pid_of[old]}" || fail "the old mount exits with $?"
 unset "pid_of[old]"
 start_node 3 --witness
-for i in 1 2 3; do wait_for 60 settled $i 3 && wait_for 60 has_format $i 4 || die "node $i is not upgraded"; done
+for i in 1 2 3; do wait_for 60 settled $i 3 && wait_for 60 has_format $i 5 || die "node $i is not upgraded"; done
 step upgraded
 stop_node 2
 timeout 60 "$old/toystored" --data "$work/d2" --host "$(host 2)" 2>"$work/refusal" && fail "the release opens format 5"

@@ -87,7 +87,7 @@ start_mount second --seed "$(host 2)"
 mv -T "$work/second/album" "$work/second/pictures" || fail "a directory is not renamed"
 [ "$(cat "$work/m/pictures/file")" = picture ] || fail "what was in it is not there"
 for i in 1 2 3; do wait_for 20 speaks $i "$newest" || fail "node $i does not know that directories are renamed"; done
-for i in 1 2 3; do wait_for 5 format_is $i 4 || fail "node $i does not raise its directory's format"; done
+for i in 1 2 3; do wait_for 5 format_is $i 5 || fail "node $i does not raise its directory's format"; done
 [ "$(stat -c %i "$work/d1/CLUSTER")" = "$label_inode" ] || fail "the directory would be taken for a copy"
 
 # No way back, and nobody else of the old version.
@@ -113,10 +113,10 @@ stop_node 3 || fail "node 3: status $?"
 grep -q "of a newer toystore" "$work/back.out" || fail "it does not say why: $(cat "$work/back.out")"
 grep -qE "damaged|corrupt" "$work/back.out" && fail "a downgrade is called damage: $(cat "$work/back.out")"
 grep -q "install the newer version" "$work/back.out" || fail "no remedy: $(cat "$work/back.out")"
-sed -i '1s/4/1/' "$work/d3/CLUSTER" # as after a crash between the activation and the new format
+sed -i '1s/5/1/' "$work/d3/CLUSTER" # as after a crash between the activation and the new format
 start_node 3
 wait_for 30 settled 3 3 || fail "node 3 is not back"
-format_is 3 4 || fail "node 3 does not raise its directory's format when it starts"
+format_is 3 5 || fail "node 3 does not raise its directory's format when it starts"
 speaks 3 "$newest" || fail "node 3 went back to the old version"
 
 # [0, 1, "CoordinateGet", ["before/0"]], without a Hello
