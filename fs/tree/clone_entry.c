@@ -425,12 +425,19 @@ static void task_inspect(struct task *task)
     vfs_inspect_open(task->clone->options.source, source_of(task), task_on_inspected, task);
 }
 
+/* Gives an existing link or special file the attributes that it lacks. Its times are set together
+ * with its mode, and before its extended attributes. */
 static void special_on_inspected(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
     struct reply source = {0};
     if (task_has_failed(task, result))
         return;
+    if (result->count == 0 && result->attr.st_mtim.tv_sec == task->found_mtime.tv_sec &&
+        result->attr.st_mtim.tv_nsec == task->found_mtime.tv_nsec) {
+        task_end(task, NULL);
+        return;
+    }
     reply_store(&source, result);
     struct vfs_attributes attributes = clone_attributes(&source);
     vfs_set(task->clone->target, (struct vfs_path){.at = task->first_copy}, &attributes,
@@ -456,6 +463,7 @@ static void task_meet_existing(struct task *task, const struct vfs_result *found
         /* Unlike a regular file, a link or special file gets its name before its attributes, so the
          * clone that left this directory unfinished may have ended in between. */
         task->first_copy = vfs_node_ref(found->node);
+        task->found_mtime = found->attr.st_mtim;
         vfs_inspect(task->clone->options.source, source_of(task), special_on_inspected, task);
     } else {
         task_end(task, NULL);

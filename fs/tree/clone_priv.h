@@ -37,6 +37,7 @@ struct task {
     struct toystore_op file_id;
     struct vfs_node *first_copy; /* of the file, if the target has one */
     bool is_unlinked;            /* the link to that copy was refused */
+    struct timespec found_mtime; /* of a link or special file that was there */
     struct clone_directory held;
     struct task *next_name; /* another name of the file, which waits in its slot for this task */
     bool is_large;          /* counted in clone->large_files */

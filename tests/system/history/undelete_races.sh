@@ -55,8 +55,9 @@ echo $! >"$work/pid"
 wait $! 2>/dev/null
 [ $? = 143 ] && grep -q "a part is restored.*undelete --missing above --at" "$work/said" || fail "a signal: $(cat "$work/said")"
 says 0 "" undelete --missing above --at whole
-chmod 5700 "$m/above/tree/a"
-sync "$m/above/tree/a"
+touch -h "$m/above/tree/planted/fifo"
+chmod 5700 "$m/above/tree/planted"
+sync "$m/above/tree/planted"
 says 0 "0 files and 1 directory missing" undelete --missing above
 says 0 "restored 0 files and 1 directory" undelete --missing above --at whole
 wait_for 10 equals above above || fail "the completed tree differs: $(describe "$m/above" | diff - "$work/above")"
