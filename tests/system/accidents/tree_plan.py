@@ -71,7 +71,7 @@ class TreeAuthor(Author):
         self.write()
         for number in range(ROUNDS_PER_PLAN):
             if number == ROUNDS_PER_PLAN - 3 and self.maybe(0.4):
-                self.add("snapshots", "off")
+                self.add("snapshots-off")
                 self.has_snapshots = False
             rounds = [self.removal, self.removal, self.guarded_removal, self.copy, self.copy]
             if self.has_snapshots:
@@ -91,10 +91,11 @@ class TreeAuthor(Author):
             self.remove()
 
     def pried_copy(self) -> None:
-        """Other entry points look for a copy in the making, and for an abandoned one."""
-        for disturbances in "pry", "crash pry", "move-parent interrupt":
-            self.add("meanwhile", self.plant(), disturbances)
-            self.add("copy-tree")
+        """Other entry points look for a copy in the making. A second copy is abandoned after a rename."""
+        self.add("meanwhile", self.plant(), "pry")
+        self.add("copy-tree")
+        self.add("meanwhile", self.plant(), "move-parent", self.pick("crash", "interrupt"))
+        self.add("abandon-copy")
 
     def nested_bucket(self) -> None:
         """rm -r meets a bucket with locked versions deep in its tree."""

@@ -55,8 +55,10 @@ class TreeSteps:
 
     # ---- preparations ----
 
-    def snapshots(self, setting: str) -> None:
-        self._must("config", "history", setting)
+    def snapshots_off(self) -> None:
+        for name in re.findall(r"\bround\S+", self._must("history").output):
+            self._must("snapshot", "--release", name)
+        self._must("config", "history", "off")
 
     def plant(self, count: str, *extras: str) -> None:
         """Plants a tree of so many files, with any of these extras.
@@ -197,6 +199,19 @@ class TreeSteps:
             raise Failure("a bucket with locked versions has no name any more")
         self.buckets.verify_vault(places()[0])
         self.arena.adopt()
+
+    def _stored_files(self) -> int:
+        """Unlike any listing, a check also counts the files of unfinished work."""
+        return int(self._must("check", "--json").json()["files"])
+
+    def abandon_copy(self) -> None:
+        """Runs a copy that the disturbances end. Its files must go, at the latest after a repair. Needs no writers."""
+        before = self._stored_files()
+        self.copy_tree()
+        log(f"    the copy has left {self._stored_files() - before} files")
+        if not comes_true(2, lambda: self._stored_files() == before, 0.5):
+            self._must("repair")
+            wait_for("the abandoned copy to be freed", 120, lambda: self._stored_files() == before, 0.5)
 
     def await_cleanup(self) -> None:
         """Once the trash is empty, no arena has changed, and a check finds nothing."""
