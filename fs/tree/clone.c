@@ -117,6 +117,8 @@ void task_end(struct task *task, const struct reply *failure)
         if (clone->options.on_copied != NULL)
             clone->options.on_copied(clone->options.arg, task->inspected.attr.st_ino);
     }
+    if (next_name != NULL && failure == NULL)
+        next_name->first_copy = vfs_node_ref(task->first_copy);
     leave_slot(task);
     task_finish(task, failure == NULL);
     clone_run(clone); /* does not end the clone while `next_name` has a slot */
@@ -140,12 +142,14 @@ static void task_start(struct task *task)
 
 /* ---- the walk ---- */
 
-bool clone_wants_entry(void *arg, const char *path, const struct vfs_entry *entry)
+/* Any user can create such a name, but not a directory that is private to root. */
+bool clone_leaves_out(const struct walk_step *step)
 {
-    (void)arg;
-    (void)path;
-    return strncmp(entry->name, COPY_PREFIX, strlen(COPY_PREFIX)) != 0 ||
-           trash_name_parse(entry->name + strlen(COPY_PREFIX)) == 0;
+    const struct vfs_entry *entry = step->entry;
+    return step->event == WALK_ENTER && entry->attr.st_uid == 0 &&
+           (entry->attr.st_mode & 0777) == 0700 &&
+           strncmp(entry->name, COPY_PREFIX, strlen(COPY_PREFIX)) == 0 &&
+           trash_name_parse(entry->name + strlen(COPY_PREFIX)) != 0;
 }
 
 static void enter_directory(struct clone *clone, const struct walk_step *step)
@@ -175,10 +179,11 @@ static void take_step(struct clone *clone, const struct walk_step *step)
         clone->walk = CLONE_HAS_WALKED;
     else if (step->event == WALK_LEAVE)
         task_release(*step->data);
+    else if (clone_leaves_out(step) ||
+             (is_file && !merges && parent != NULL && parent->state == TASK_FAILED))
+        walker_skip(clone->walker);
     else if (step->event == WALK_ENTER)
         enter_directory(clone, step);
-    else if (is_file && !merges && parent != NULL && parent->state == TASK_FAILED)
-        walker_skip(clone->walker);
     else if (is_file)
         task_new(clone, step);
 }
@@ -232,6 +237,5 @@ void clone_start(const struct clone_options *options)
     vfs_node_ref(options->to.at);
     clone->walker = walker_new(
         options->source, options->from,
-        &(struct walk_options){
-            .detail = VFS_LIST_NAMES, .wants = clone_wants_entry, .wake = clone_run, .arg = clone});
+        &(struct walk_options){.detail = VFS_LIST_NAMES, .wake = clone_run, .arg = clone});
 }

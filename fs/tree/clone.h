@@ -100,9 +100,9 @@ struct clone_options {
     void *arg;
 };
 
-/* The `wants` of a clone's walk. It leaves out the unfinished copies that older releases build
- * beside their targets. */
-bool clone_wants_entry(void *arg, const char *path, const struct vfs_entry *entry);
+/* Returns true if a clone leaves out the step's directory, because it is an unfinished copy that an
+ * older release has built beside its target. */
+bool clone_leaves_out(const struct walk_step *step);
 
 void clone_start(const struct clone_options *options);
 

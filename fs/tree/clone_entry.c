@@ -359,6 +359,12 @@ static void link_make(void *arg, int error)
                  VFS_EXCLUSIVE, link_on_made, task);
 }
 
+static void link_begin(struct task *task)
+{
+    task->file_id = vfs_node_identity(task->first_copy).file;
+    note_file(task, link_make);
+}
+
 static void link_on_first_copy_found(void *arg, const struct vfs_result *result)
 {
     struct task *task = arg;
@@ -366,8 +372,7 @@ static void link_on_first_copy_found(void *arg, const struct vfs_result *result)
         entry_create(task);
     } else if (!task_has_failed(task, result)) {
         task->first_copy = vfs_node_ref(result->node);
-        task->file_id = vfs_node_identity(result->node).file;
-        note_file(task, link_make);
+        link_begin(task);
     }
 }
 
@@ -377,7 +382,9 @@ void task_take_turn(struct task *task)
     struct slice handle;
     if (task_is_interrupted(task))
         return;
-    if (scratch_map_get(clone->options.links, BYTES_OF(task->inspected.attr.st_ino), &handle))
+    if (task->first_copy != NULL) /* from the task before it in the chain */
+        link_begin(task);
+    else if (scratch_map_get(clone->options.links, BYTES_OF(task->inspected.attr.st_ino), &handle))
         vfs_stat_handle(clone->target, handle, link_on_first_copy_found, task);
     else if (!links_have_failed(task))
         entry_create(task);

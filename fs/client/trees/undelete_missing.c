@@ -54,13 +54,15 @@ static int count_tree(struct census *census, struct store_io *io, int64_t index,
     struct walk walk;
     int status = EXIT_DONE;
     walk_begin(&walk, io, (struct vfs_path){.text = census->path},
-               (struct walk_options){.detail = VFS_LIST_NAMES, .wants = clone_wants_entry});
+               (struct walk_options){.detail = VFS_LIST_NAMES});
     while ((step = walk_next(&walk)) != NULL) {
         const struct reply *failure = step->failure;
         if (failure != NULL && (failure->error == -ENOENT || failure->error == -ENOTDIR))
             continue;
-        if (step->event != WALK_LEAVE && (step->depth > 0 || failure == NULL) &&
-            !clone_is_unfinished(&step->entry->attr))
+        if (clone_leaves_out(step))
+            walker_skip(walk.walker);
+        else if (step->event != WALK_LEAVE && (step->depth > 0 || failure == NULL) &&
+                 !clone_is_unfinished(&step->entry->attr))
             count_name(census, step, index, missing);
         if (failure == NULL || failure->status == TOYSTORE_EXPIRED)
             continue;

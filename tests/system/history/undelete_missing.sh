@@ -72,11 +72,12 @@ rm -rf "$m/tree"
 says 0 "toystore undelete --missing tree" undelete tree
 
 echo "the unfinished copy of an older release"
-says 0 "" put site/.toystore-clone-0123456789abcdef/file text
-says 0 "" put site/.toystore-clone-notes text
+mkdir -p "$m/site/.toystore-clone-"{0123456789abcdef,1111111111111111}
+chmod 700 "$m/site/.toystore-clone-0123456789abcdef"
+sync "$m/site/.toystore-clone-"*
 says 0 "" cp -r site twin
-prints .toystore-clone-notes ls twin
+prints .toystore-clone-1111111111111111/ ls twin
 says 0 "" rm -r site
 says 0 "" undelete site
-prints .toystore-clone-notes ls site
+prints .toystore-clone-1111111111111111/ ls site
 says 0 "no snapshot has a name that is missing" undelete --missing site

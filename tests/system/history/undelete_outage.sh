@@ -67,3 +67,16 @@ start_node 3
 wait_for 30 settled 3 3 || die "the rolled-back node does not start"
 undelete 3 outdated
 is_whole outdated
+
+echo "the connection is lost in the middle, and the printed command completes the tree"
+create cut
+snapshot cut
+remove cut 1 2 sub/3 sub/4 sub ""
+python3 "$(dirname "$0")/../trees/hook_relay.py" "$(host 11)" "$(host 1)" "kill -9 \$PPID" '*/4' >"$work/relay11" &
+pid_of[relay11]=$!
+wait_for 30 grep -q listening "$work/relay11" || die "no relay"
+ts 11 undelete --at cut cut 2>"$work/said"
+[ $? = 4 ] || fail "undelete without a connection: $(cat "$work/said")"
+eval "$(grep -o 'toystore undelete --missing .*' "$work/said")" || fail "the advice fails: $(cat "$work/said")"
+has_files cut 4
+! toystore ls -l cut | grep '^drws' || fail "a directory is still unfinished"
