@@ -1,8 +1,8 @@
 /* Directories that move into or out of a quota.
  *
  * A rename does not know how much is below the directory. So the mount sums the tree up after the
- * move, and reports it like any other change. No write waits for that. If the sum takes too long,
- * the counter is asked to count again. */
+ * move, and reports it like any other change. No write waits for that. A sum does not show which
+ * files have further names or S3 versions outside the tree, so the counter also counts again. */
 #include "fs/core/quotas/quotas_priv.h"
 
 #include <stdlib.h>
@@ -102,11 +102,10 @@ static struct quota_report report_of(const struct measuring *measuring, bool lef
     if (sums != NULL) {
         amounts[QUOTA_BYTES] = sums->bytes;
         amounts[QUOTA_FILES] = sums->files + sums->directories + 1;
-    } else if (left) {
-        report.tree_left = true;
-    } else {
-        report.unreported_us = measuring->moved_us;
     }
+    report.tree_left = sums == NULL && left;
+    if (sums == NULL || sums->files > 0)
+        report.unreported_us = measuring->moved_us;
     return report;
 }
 

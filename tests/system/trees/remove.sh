@@ -84,6 +84,14 @@ wait_for 10 uses 0 || fail "the quota still counts the tree"
 wait_for 10 fits new || fail "the mount does not learn of the free space"
 ends_clean "after --no-wait"
 
+# ---- but not with data that another name keeps. So far from the limit, no count is due otherwise. ----
+toystore quota limited 1G >/dev/null
+rm -f "$m/limited/new" && mkdir "$m/limited/kept" && fits kept/file && cp -al "$m/limited/kept" "$m/limited/twin" || die "no links"
+is_settled() { uses $((4 << 20)) && (($(toystore --json quota limited | json_number age_seconds) >= 6)); }
+wait_for 60 is_settled || die "the quota does not count the linked file once"
+says 0 "removed" rm -r limited/twin
+wait_for 20 uses $((4 << 20)) || fail "the quota is credited with a file that stays"
+
 # ---- mirrors ----
 start_node 9 --seed "$(host 9)" --partitions 16
 wait_for 60 settled 9 1 || die "node 9 does not come up"
