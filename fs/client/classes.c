@@ -23,8 +23,13 @@ static void list_on_read(void *arg, const struct toystore_result *result)
 
 bool stored_classes_read(struct store_client *client, struct stored_classes *ret)
 {
-    struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = client_key(CLASS_LIST_KEY), .strict = 1};
+    return stored_classes_read_from(client, CLASS_LIST_KEY, ret);
+}
+
+bool stored_classes_read_from(struct store_client *client, const char *key,
+                              struct stored_classes *ret)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = client_key(key), .strict = 1};
     const char *problem = NULL;
     *ret = (struct stored_classes){0};
     if (!remote_call(client->remote, &get, list_on_read, ret))

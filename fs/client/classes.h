@@ -16,6 +16,9 @@ struct stored_classes {
 /* Reads all storage classes. Returns false after printing the cause and setting
  * client->exit_status. The caller frees *ret whatever the result. */
 bool stored_classes_read(struct store_client *client, struct stored_classes *ret);
+/* Likewise for another record in that format. */
+bool stored_classes_read_from(struct store_client *client, const char *key,
+                              struct stored_classes *ret);
 void stored_classes_free(struct stored_classes *stored);
 /* Returns false, after printing the cause, unless all members support classes. */
 bool cluster_has_classes(struct store_client *client);

@@ -35,8 +35,13 @@ static void list_on_read(void *arg, const struct toystore_result *result)
 
 bool stored_quotas_read(struct store_client *client, struct stored_quotas *ret)
 {
-    struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = client_key(KEY_QUOTAS), .strict = 1};
+    return stored_quotas_read_from(client, KEY_QUOTAS, ret);
+}
+
+bool stored_quotas_read_from(struct store_client *client, const char *key,
+                             struct stored_quotas *ret)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = client_key(key), .strict = 1};
     if (!remote_call(client->remote, &get, list_on_read, ret)) {
         client->exit_status = client_finish(client, false);
         return false;

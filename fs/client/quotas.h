@@ -22,6 +22,9 @@ struct stored_quotas {
 
 /* Reads all quotas with a quorum. The caller releases ret->value. */
 bool stored_quotas_read(struct store_client *client, struct stored_quotas *ret);
+/* Likewise for another record in that format. */
+bool stored_quotas_read_from(struct store_client *client, const char *key,
+                             struct stored_quotas *ret);
 /* Calls `each` for every quota. */
 bool quotas_each(struct store_client *client,
                  void (*each)(void *arg, const struct quota_item *item), void *arg);

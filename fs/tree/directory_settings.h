@@ -1,8 +1,15 @@
-/* Removes directories from the cluster's lists of quotas and of storage classes. */
+/* Removes directories from the cluster's lists of quotas and of storage classes. Snapshots do not
+ * cover those lists, so the items first go to two *lists of removed settings*, where undelete finds
+ * them by FILEID. These have the same formats, without prefixes and paths, and keep the newest. */
 #ifndef TOYSTORE_FS_TREE_DIRECTORY_SETTINGS_H
 #define TOYSTORE_FS_TREE_DIRECTORY_SETTINGS_H
 
 #include "tree/trash_claim.h"
+
+#define KEY_REMOVED_QUOTAS  ".toystore/config/removed-quotas"
+#define KEY_REMOVED_CLASSES ".toystore/config/removed-classes"
+
+enum { REMOVED_SETTINGS_MAX = 1000 }; /* in each list; no tree can have more */
 
 /* Removes the quotas and storage classes of the directories with the FILEIDs `files`, which must
  * last until `done`. A list of quotas or classes that cannot be decoded is left alone. */

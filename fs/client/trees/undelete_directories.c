@@ -8,6 +8,7 @@
 #include "client/trees/undelete_priv.h"
 
 #include "rules/key.h"
+#include "tree/directory_settings.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_snapshots.h"
 
@@ -36,16 +37,26 @@ static const void *item_of(const struct map *index, const struct clone_directory
     return map_get(index, slice_str(text));
 }
 
+static void index_lists(struct revival *revival, struct stored_quotas *quotas,
+                        const struct class_list *classes)
+{
+    for (size_t i = 0; i < quotas->count; i++)
+        index_item(&revival->quota_of, quotas->items[i].file, &quotas->items[i]);
+    for (size_t i = 0; i < classes->count; i++)
+        index_item(&revival->class_of, classes->items[i].file, &classes->items[i]);
+}
+
+/* The removed settings are read last, because a reaper may be moving an item there. */
 void revival_read_settings(struct revival *revival)
 {
     struct store_client *client = revival->client;
-    revival->knows_settings = stored_quotas_read(client, &revival->quotas) &&
-                              stored_classes_read(client, &revival->classes);
-    for (size_t i = 0; i < revival->quotas.count; i++)
-        index_item(&revival->quota_of, revival->quotas.items[i].file, &revival->quotas.items[i]);
-    for (size_t i = 0; i < revival->classes.list.count; i++)
-        index_item(&revival->class_of, revival->classes.list.items[i].file,
-                   &revival->classes.list.items[i]);
+    revival->knows_settings =
+        stored_quotas_read(client, &revival->quotas) &&
+        stored_classes_read(client, &revival->classes) &&
+        stored_quotas_read_from(client, KEY_REMOVED_QUOTAS, &revival->removed_quotas) &&
+        stored_classes_read_from(client, KEY_REMOVED_CLASSES, &revival->removed_classes);
+    index_lists(revival, &revival->removed_quotas, &revival->removed_classes.list);
+    index_lists(revival, &revival->quotas, &revival->classes.list);
 }
 
 void revival_free_settings(struct revival *revival)
@@ -58,7 +69,9 @@ void revival_free_settings(struct revival *revival)
     map_free(&revival->quota_of);
     map_free(&revival->class_of);
     blob_unref(&revival->quotas.value);
+    blob_unref(&revival->removed_quotas.value);
     stored_classes_free(&revival->classes);
+    stored_classes_free(&revival->removed_classes);
 }
 
 static bool may_be_bucket(const char *path, const struct clone_directory *directory)

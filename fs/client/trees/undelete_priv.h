@@ -36,8 +36,8 @@ struct revival {
 
     /* The quotas and classes that the directories of the snapshot had last. */
     bool knows_settings;
-    struct stored_quotas quotas;
-    struct stored_classes classes;
+    struct stored_quotas quotas, removed_quotas;
+    struct stored_classes classes, removed_classes;
     struct map quota_of, class_of; /* FILEID -> item */
 
     struct ancestor *ancestors; /* the root first */

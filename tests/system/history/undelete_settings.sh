@@ -33,6 +33,15 @@ refuses() { ! touch "$work/m/team/project/$EPOCHREALTIME" 2>/dev/null; }
 wait_for 30 refuses || fail "the restored quota is not enforced"
 ln "$work/m/team/project2" "$work/m/team/scratch/inner/link" 2>/dev/null && fail "team/scratch/inner has snapshots on"
 
+echo "the undo of rm -r, after the tree is freed and while it is in the trash"
+for options in -r "-r --no-wait"; do
+    # shellcheck disable=SC2086
+    undo=$(toystore rm $options team 2>&1 | grep -o 'toystore undelete .*') || die "no undo"
+    eval "$undo" || fail "the undo of rm $options exits with $?"
+    wait_for 240 trash_is_empty || fail "the trash is not emptied"
+    settings | diff - "$work/settings" || fail "the settings differ after the undo of rm $options"
+done
+
 echo "an existing directory keeps its own"
 says 0 "" snapshot named
 says 0 "" quota team 2G
