@@ -237,6 +237,34 @@ static void a_death_anywhere_loses_no_name(void **state)
     }
 }
 
+/* The interrupted link can leave a file record that no name refers to. */
+static void a_symbolic_link_can_be_linked_after_an_interrupted_link(void **state)
+{
+    (void)state;
+    bool died = true;
+    for (size_t at = 1; died; at++) {
+        char first[16], second[16], third[16];
+        snprintf(first, sizeof first, "first%zu", at);
+        snprintf(second, sizeof second, "second%zu", at);
+        snprintf(third, sizeof third, "third%zu", at);
+        fs_symlink(b.fs, FS_ROOT, first, "target", user, keep, NULL);
+        assert_int_equal(ended(), 0);
+        uint64_t node = lookup(a.fs, first);
+        a.requests = 0;
+        a.dies_at = at;
+        fs_link(a.fs, node, FS_ROOT, second, keep, NULL);
+        ended();
+        pass_ms(1000);
+        died = dead(&a);
+        a.dies_at = store.fail_at = 0;
+        fs_setattr(b.fs, lookup(b.fs, first), 0, &(struct stat){.st_uid = 7}, FS_SET_UID, user,
+                   keep, NULL);
+        assert_int_equal(ended(), 0);
+        fs_link(b.fs, lookup(b.fs, first), FS_ROOT, third, keep, NULL);
+        assert_int_equal(ended(), 0);
+    }
+}
+
 /* Two names and no more: a rename that was cut short, then one of its copy, then an rm. */
 static void a_cut_short_rename_leaves_names_that_count(void **state)
 {
@@ -303,6 +331,7 @@ int main(void)
         {"a rename that is cut short", a_death_anywhere_loses_no_name, begin, finish, &rename_kind},
         {"an unlink that is cut short", a_death_anywhere_loses_no_name, begin, finish,
          &unlink_kind},
+        TEST(a_symbolic_link_can_be_linked_after_an_interrupted_link),
         TEST(a_cut_short_rename_leaves_names_that_count),
         TEST(a_name_without_a_file_goes_only_when_that_was_deleted),
     };

@@ -181,7 +181,8 @@ bool content_matches(const struct content *content, const struct seen *seen)
         return false;
     if (base->reference)
         return op_equal(&base->record_op, &seen->record_op);
-    return seen->kind == TOYSTORE_FILE && op_equal(&base->name_op, &seen->op);
+    return (seen->kind == TOYSTORE_FILE || seen->kind == TOYSTORE_SYMLINK) &&
+           op_equal(&base->name_op, &seen->op);
 }
 
 uint64_t content_version(const struct content *content)
