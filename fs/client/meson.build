@@ -63,6 +63,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'trash_reading.c',
   'trees/abandoned_copies.c',
   'trees/copy_tree.c',
+  'trees/mirror_overlap.c',
   'trees/removal_guards.c',
   'trees/remove_tree.c',
   'trees/undo_snapshot.c',

@@ -22,7 +22,7 @@ static void draw(const struct progress *progress, const char *end)
 {
     char done[SIZE_TEXT_SIZE], all[SIZE_TEXT_SIZE];
     uint64_t total = max_u64(progress->total_bytes, progress->done_bytes);
-    bool has_bar = progress->total_bytes > 0 && !progress->has_no_total;
+    bool has_bar = progress->total_bytes > 0;
     fprintf(stderr, "\r%s ", progress->verb);
     if (has_bar) {
         char bar[WIDTH + 1] = {0};
@@ -33,7 +33,8 @@ static void draw(const struct progress *progress, const char *end)
     }
     bool has_bytes = has_bar || progress->bytes_only || progress->done_bytes > 0;
     if (!progress->bytes_only)
-        fprintf(stderr, "%" PRIu64 " file%s%s", progress->files, progress->files == 1 ? "" : "s",
+        fprintf(stderr, "%" PRIu64 " %s%s%s", progress->files,
+                progress->counts_names ? "name" : "file", progress->files == 1 ? "" : "s",
                 has_bytes ? ", " : "");
     if (has_bytes)
         fputs(size_format(progress->done_bytes, done), stderr);

@@ -9,7 +9,7 @@ struct progress {
     uint64_t done_bytes, files;
     uint64_t total_bytes; /* 0: unknown, so there is no bar */
     bool bytes_only;      /* `files` is not shown */
-    bool has_no_total;    /* so there is no bar */
+    bool counts_names;    /* `files` includes directories */
     uint64_t drawn_ms;    /* 0: nothing is drawn */
 };
 

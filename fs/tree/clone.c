@@ -143,13 +143,17 @@ static void task_start(struct task *task)
 /* ---- the walk ---- */
 
 /* Any user can create such a name, but not a directory that is private to root. */
-bool clone_leaves_out(const struct walk_step *step)
+static bool is_older_copy(const struct vfs_entry *entry)
 {
-    const struct vfs_entry *entry = step->entry;
-    return step->event == WALK_ENTER && entry->attr.st_uid == 0 &&
-           (entry->attr.st_mode & 0777) == 0700 &&
+    return entry->attr.st_uid == 0 && (entry->attr.st_mode & 0777) == 0700 &&
            strncmp(entry->name, COPY_PREFIX, strlen(COPY_PREFIX)) == 0 &&
            trash_name_parse(entry->name + strlen(COPY_PREFIX)) != 0;
+}
+
+bool clone_leaves_out(const struct walk_step *step)
+{
+    return step->event == WALK_ENTER && step->depth > 0 &&
+           (is_older_copy(step->entry) || vfs_is_staging(step->entry->node));
 }
 
 static void enter_directory(struct clone *clone, const struct walk_step *step)

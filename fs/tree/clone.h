@@ -100,8 +100,8 @@ struct clone_options {
     void *arg;
 };
 
-/* Returns true if a clone leaves out the step's directory, because it is an unfinished copy that an
- * older release has built beside its target. */
+/* Returns true if a clone leaves out the step's directory, because it is unfinished work: a
+ * mirror's staging directory, or a copy that an older release has built beside its target. */
 bool clone_leaves_out(const struct walk_step *step);
 
 void clone_start(const struct clone_options *options);

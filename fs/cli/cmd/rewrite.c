@@ -232,7 +232,7 @@ int rewrite_tree(struct cli *cli, const char *directory)
 {
     struct rewriter rewriter = {.directory = directory,
                                 .visited.scratch = spill_space(),
-                                .progress = {.verb = "rewritten", .has_no_total = true}};
+                                .progress = {.verb = "rewritten"}};
     struct reply top = {0};
     remote_be_strict(cli->client.remote);
     waiting_for("the files below /%s to be converted", directory);

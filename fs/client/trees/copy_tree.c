@@ -10,6 +10,7 @@
 #include "client/snapshots.h"
 #include "client/spill.h"
 #include "client/store_io.h"
+#include "client/trees/mirror_overlap.h"
 #include "client/waiting.h"
 #include "tree/copy.h"
 
@@ -240,6 +241,9 @@ static int copy_checked_source(struct copier *copier)
         report_path(from.text,
                     "it was renamed or replaced while the command waited; nothing was created");
     } else {
+        status = is_directory ? mirror_require_settled(&copier->source, found.node) : EXIT_DONE;
+    }
+    if (status == EXIT_DONE) {
         copier->has_census = is_directory && copier->at_us == 0;
         if (copier->has_census)
             census_take(&copier->census, &copier->source, found.node);
@@ -257,7 +261,7 @@ int copy_tree(struct store_client *client, struct tree_copy *copy)
     struct copier copier = {.client = client,
                             .copy = copy,
                             .at_us = remote_at_us(client->remote),
-                            .progress = {.verb = "copied", .has_no_total = true}};
+                            .progress = {.verb = "copied", .counts_names = true}};
     remote_be_strict(client->remote);
     int status = check_source(&copier);
     remote_be_at(client->remote, 0);

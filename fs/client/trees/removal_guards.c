@@ -1,9 +1,8 @@
 /* Finds mirrors and buckets in a tree that is to be removed; see removal_guards.h. */
 #include "client/trees/removal_guards.h"
 
-#include "client/mirror_sources.h"
-#include "client/overlay/receivers.h"
 #include "client/snapshot_settings.h"
+#include "client/trees/mirror_overlap.h"
 #include "client/waiting.h"
 #include "client/walk.h"
 #include "fs/core/store/keys.h"
@@ -15,35 +14,6 @@
 
 /* ---- mirrors ---- */
 
-/* Returns true if `path` or a directory above it has this hash. */
-static bool is_at_or_below(const char *path, uint32_t hash)
-{
-    char *above = base_string(slice_str(path));
-    bool is_found = mirror_name_of(above).path == hash;
-    while (!is_found && *above != '\0') {
-        above[path_parent(above).size] = '\0';
-        is_found = mirror_name_of(above).path == hash;
-    }
-    free(above);
-    return is_found;
-}
-
-/* Returns true if the directory of a mirror is at or below `path`. Earlier releases record no path,
- * so the tree is then searched. A failure becomes the outage of `receivers`. */
-static bool contains_directory(struct receivers *receivers, const char *path, uint32_t hash)
-{
-    struct reply source = {0};
-    const char *recorded = map_get(&receivers->paths, slice_of(&hash, sizeof hash));
-    if (recorded == NULL && mirror_source_read(receivers->io, hash, &source) == 0 &&
-        source.text[0] != '\0')
-        recorded = source.text;
-    char *found = recorded == NULL ? receivers_search(receivers, hash, path) : NULL;
-    bool contains = recorded != NULL ? path_is_within(recorded, path) : found != NULL;
-    free(found);
-    reply_clear(&source);
-    return contains;
-}
-
 /* A source may lose any directory below its own. A receiver must equal its source. */
 static bool concerns_mirror(const char *path, const struct history_settings *settings,
                             struct receivers *receivers)
@@ -53,8 +23,9 @@ static bool concerns_mirror(const char *path, const struct history_settings *set
         if (!mirror_name_parse(settings->names[i].text, &name))
             continue;
         bool receives = name.state == CUT_RECEIVING || name.state == CUT_RECEIVED;
-        if (is_at_or_below(path, name.path) ? receives || name.path == mirror_name_of(path).path
-                                            : contains_directory(receivers, path, name.path))
+        if (mirror_is_at_or_above(path, name.path)
+                ? receives || name.path == mirror_name_of(path).path
+                : mirror_is_at_or_below(receivers, path, name.path))
             return true;
     }
     return false;

@@ -6,6 +6,7 @@
 
 #include "client/omissions.h"
 #include "client/spill.h"
+#include "client/trees/mirror_overlap.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -291,6 +292,8 @@ static int find_in_snapshot(struct revival *revival)
         report_path(path, "not found in that snapshot; `toystore history PATH` lists its versions");
     else if (error < 0)
         report_path(path, reply.why);
+    else if (S_ISDIR(reply.attr.st_mode))
+        revival->failures += mirror_require_settled(&revival->past, reply.node) != EXIT_DONE;
     reply_clear(&reply);
     return status;
 }
@@ -302,7 +305,7 @@ int undelete_tree(struct store_client *client, const struct undeletion *undeleti
     revival->wanted = undeletion;
     revival->may_lack_files = !snapshot_is_complete(client->remote, undeletion->at_us);
     revival->links.scratch = spill_space();
-    revival->progress = (struct progress){.verb = "restored", .has_no_total = true};
+    revival->progress = (struct progress){.verb = "restored"};
     revival->below = "";
     list_init(&revival->held);
     for (size_t i = 0; i < ARRAY_COUNT(revival->casualties); i++)

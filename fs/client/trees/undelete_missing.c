@@ -16,7 +16,7 @@
 
 enum { PRESENT = -1 }; /* in place of a snapshot's index */
 
-struct census {
+struct tally {
     const char *path;
     struct scratch_map holders; /* "/" and a path -> the index of its last holder, as int64_t */
     struct buf key;
@@ -26,34 +26,34 @@ struct census {
     struct progress progress;
 };
 
-static void count_name(struct census *census, const struct walk_step *step, int64_t index,
+static void count_name(struct tally *tally, const struct walk_step *step, int64_t index,
                        struct missing_names *missing)
 {
     struct slice value;
     int64_t holder = INT64_MAX;
-    census->key.size = 0;
-    buf_append(&census->key, "/", 1);
-    buf_append(&census->key, step->path, strlen(step->path));
-    if (index != PRESENT && scratch_map_get(&census->holders, buf_slice(&census->key), &value))
+    tally->key.size = 0;
+    buf_append(&tally->key, "/", 1);
+    buf_append(&tally->key, step->path, strlen(step->path));
+    if (index != PRESENT && scratch_map_get(&tally->holders, buf_slice(&tally->key), &value))
         memcpy(&holder, value.data, sizeof holder);
-    census->progress.files += step->event != WALK_ENTER;
-    progress_update(&census->progress);
+    tally->progress.files += step->event != WALK_ENTER;
+    progress_update(&tally->progress);
     if (holder == PRESENT)
         return;
-    scratch_map_put(&census->holders, buf_slice(&census->key), BYTES_OF(index));
+    scratch_map_put(&tally->holders, buf_slice(&tally->key), BYTES_OF(index));
     missing->directories += S_ISDIR(step->entry->attr.st_mode);
     missing->files += !S_ISDIR(step->entry->attr.st_mode);
-    missing->disappeared += holder > census->next;
+    missing->disappeared += holder > tally->next;
 }
 
 /* Counts the names that `io` shows, and closes it. Returns an exit status. */
-static int count_tree(struct census *census, struct store_io *io, int64_t index,
+static int count_tree(struct tally *tally, struct store_io *io, int64_t index,
                       struct missing_names *missing)
 {
     const struct walk_step *step;
     struct walk walk;
     int status = EXIT_DONE;
-    walk_begin(&walk, io, (struct vfs_path){.text = census->path},
+    walk_begin(&walk, io, (struct vfs_path){.text = tally->path},
                (struct walk_options){.detail = VFS_LIST_NAMES});
     while ((step = walk_next(&walk)) != NULL) {
         const struct reply *failure = step->failure;
@@ -63,11 +63,11 @@ static int count_tree(struct census *census, struct store_io *io, int64_t index,
             walker_skip(walk.walker);
         else if (step->event != WALK_LEAVE && (step->depth > 0 || failure == NULL) &&
                  !clone_is_unfinished(&step->entry->attr))
-            count_name(census, step, index, missing);
+            count_name(tally, step, index, missing);
         if (failure == NULL || failure->status == TOYSTORE_EXPIRED)
             continue;
-        char *whole = path_join(census->path, step->path);
-        progress_end(&census->progress);
+        char *whole = path_join(tally->path, step->path);
+        progress_end(&tally->progress);
         client_say("%s%s%s: %s", quote_name(*whole != '\0' ? whole : "/"),
                    index != PRESENT ? " as of " : "",
                    index != PRESENT ? missing->snapshot->time : "", quote_text(failure->why));
@@ -78,10 +78,10 @@ static int count_tree(struct census *census, struct store_io *io, int64_t index,
     if (io->state == STORE_IO_EXPIRED) {
         *missing = (struct missing_names){.snapshot = missing->snapshot};
     } else if (store_io_failed(io)) {
-        progress_end(&census->progress);
+        progress_end(&tally->progress);
         status = store_io_explain(io, "undelete");
     } else if (index != PRESENT && !missing->is_incomplete) {
-        census->next = index;
+        tally->next = index;
     }
     store_io_close(io);
     return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
@@ -90,14 +90,14 @@ static int count_tree(struct census *census, struct store_io *io, int64_t index,
 int undelete_count_missing(struct remote *remote, const struct snapshots_report *report,
                            const char *path, struct missing_names *ret)
 {
-    struct census census = {.path = path,
-                            .holders = {.scratch = spill_space()},
-                            .next = (int64_t)report->moments.count,
-                            .progress = {.verb = "compared", .has_no_total = true}};
+    struct tally tally = {.path = path,
+                          .holders = {.scratch = spill_space()},
+                          .next = (int64_t)report->moments.count,
+                          .progress = {.verb = "compared"}};
     struct missing_names present = {0};
     struct store_io io;
     store_io_open(&io, remote);
-    int status = count_tree(&census, &io, PRESENT, &present);
+    int status = count_tree(&tally, &io, PRESENT, &present);
     if (status == EXIT_DONE && present.is_incomplete) {
         client_say("cannot tell which names are missing, because the current files cannot be read; "
                    "see toystore status");
@@ -106,10 +106,10 @@ int undelete_count_missing(struct remote *remote, const struct snapshots_report 
     for (size_t i = report->moments.count; status == EXIT_DONE && i-- > 0;) {
         ret[i] = (struct missing_names){.snapshot = &report->moments.items[i]};
         store_io_open_at(&io, remote, ret[i].snapshot->us);
-        status = count_tree(&census, &io, (int64_t)i, &ret[i]);
+        status = count_tree(&tally, &io, (int64_t)i, &ret[i]);
     }
-    progress_end(&census.progress);
-    scratch_map_free(&census.holders);
-    buf_free(&census.key);
+    progress_end(&tally.progress);
+    scratch_map_free(&tally.holders);
+    buf_free(&tally.key);
     return status;
 }

@@ -64,3 +64,19 @@ prints "" ls renamed
 ends_clean "after the kill"
 for name in source site twin limited scratch renamed; do says 0 "removed" rm -r --no-snapshot $name; done
 check_emptied_store
+
+# ---- a mirror's receiver: its staged files are left out, and a half-applied cut is refused ----
+start_node 9 --seed "$(host 9)" --partitions 16
+wait_for 60 settled 9 1 || die "node 9 does not come up"
+send() { toystore --node "$(host 9)" mirror sent --state "$work/state" -- toystore --node "$1" receive copies/site; }
+copy_at() { # NAME PATTERN...: copies the receiver's parent at that point of a run that sends the file NAME
+    toystore --node "$(host 9)" put "sent/$1" text || die "no file to send"
+    hook "toystore --node $(host 1) cp -r copies $1 2>$1.log; echo \$? >$1.status" "${@:2}"
+    send "$relay" >"$work/mirror.log" 2>&1 || die "the mirror fails"
+}
+toystore --node "$(host 9)" put sent/first text && send "$(host 1)" >"$work/mirror.log" 2>&1 || die "no mirror"
+copy_at staged '*/.toystore-mirror-*' '*/.toystore-mirror-*' '*/[0-9]'
+prints first ls staged/site
+copy_at applied '*/applied'
+[ "$(cat "$work/applied.status")" = 1 ] && grep -q "a mirror was being applied" "$work/applied.log" ||
+    fail "a half-applied cut is copied"

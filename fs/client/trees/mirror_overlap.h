@@ -1,0 +1,18 @@
+/* Decides whether a tree overlaps the directory of a mirror, which is known by the hash of its path
+ * (vfs/mirror_name.h). Paths have no symbolic links. */
+#ifndef TOYSTORE_FS_CLIENT_TREES_MIRROR_OVERLAP_H
+#define TOYSTORE_FS_CLIENT_TREES_MIRROR_OVERLAP_H
+
+#include "client/overlay/receivers.h"
+
+bool mirror_is_at_or_above(const char *path, uint32_t hash);
+/* Earlier releases record no path, so the tree is then searched. A failure becomes the outage of
+ * `receivers`. */
+bool mirror_is_at_or_below(struct receivers *receivers, const char *path, uint32_t hash);
+
+/* Checks that no receiver was moving files at, above or below the directory `top`, as `io` shows
+ * it. Some files are then in its staging directory. Prints a refusal, and returns an exit status.
+ */
+int mirror_require_settled(struct store_io *io, struct vfs_node *top);
+
+#endif
