@@ -3,9 +3,11 @@
 
 #include "fs/core/chunks/file_record.h"
 #include "client/lookup.h"
+#include "client/store_io.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/key.h"
 #include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_handle.h"
 
 struct answer {
     struct toystore_op file; /* whose record was asked for; zero: the key is no record */
@@ -92,6 +94,22 @@ bool file_record_at(struct store_client *client, const struct op_id *file, uint6
     ret->piece = answer.piece;
     ret->piece_is_page = answer.piece_is_page;
     return true;
+}
+
+bool file_has_name(struct store_client *client, const struct op_id *file, bool *ret_has_name)
+{
+    struct store_io io;
+    struct reply found = {0};
+    struct toystore_op id = op_to_public(*file);
+    store_io_open(&io, client->remote);
+    vfs_locate(io.vfs, &id, S_IFREG, slice_str(""), reply_store, &found);
+    int error = store_io_wait(&io, &found);
+    *ret_has_name = error == 0;
+    if (error < 0 && error != -ENOENT)
+        client->exit_status = client_complain(client->subject, found.why);
+    reply_clear(&found);
+    store_io_close(&io);
+    return error == 0 || error == -ENOENT;
 }
 
 bool file_piece_exists(struct store_client *client, const struct file_version *version,

@@ -41,6 +41,9 @@ bool file_record_at(struct store_client *client, const struct op_id *file, uint6
 bool file_key_at(struct store_client *client, const char *path, uint64_t time_us,
                  struct lookup *ret);
 
+/* Sets *ret_has_name to whether a name refers to the file, which has a file record, in the present.
+ */
+bool file_has_name(struct store_client *client, const struct op_id *file, bool *ret_has_name);
 /* Sets *ret_exists to whether the store still has version->piece in the present. */
 bool file_piece_exists(struct store_client *client, const struct file_version *version,
                        bool *ret_exists);

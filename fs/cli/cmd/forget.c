@@ -25,7 +25,7 @@ enum {
     OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
     ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
     POLL_MS = 300,
-    BURIAL_POLLS = 10, /* a file's record is deleted shortly after its last name */
+    BURIAL_POLLS = 100, /* a file's record is deleted up to 15 s after its last name */
     PURGES_MAX = 2,
     OBSTRUCTED_POLLS_MAX = 2000
 };
@@ -76,6 +76,26 @@ static void add(struct forget *forget, struct forgotten item)
         forget->list[forget->count++] = item;
 }
 
+/* Reads a file's current record. If the file has no name, waits until its record is deleted, so
+ * that it is not taken for a file that lives on. Returns false after printing the cause. */
+static bool read_settled_record(struct cli *cli, const struct op_id *file, struct file_version *ret)
+{
+    for (unsigned polls = 0; polls < BURIAL_POLLS; polls++) {
+        bool has_name = false;
+        if (!file_record_at(&cli->client, file, 0, ret) ||
+            (ret->state == VERSION_PRESENT && !file_has_name(&cli->client, file, &has_name)))
+            return false;
+        if (ret->state != VERSION_PRESENT || has_name)
+            return true;
+        waiting_for("a mount to finish deleting the file");
+        waiting_sleep(POLL_MS);
+    }
+    client_complain(cli->argv[1], "the deletion of this file is unfinished, so nothing was erased; "
+                                  "run toystore repair, and repeat this command");
+    cli->client.exit_status = EXIT_NO;
+    return false;
+}
+
 /* Adds a file that has a file record to the list of files to forget. Such a file may live on under
  * any name, and then stays in the snapshots that show its current version. In the item, UINT64_MAX
  * stands for the time when it is entered in the settings. Returns false if a read fails. */
@@ -87,14 +107,8 @@ static bool add_file_with_record(struct cli *cli, struct forget *forget,
     const struct op_id id = op_from_public(old->attributes.file), *file = &id;
     struct file_version now, then;
     struct forgotten item = {id, OPEN_S * SECOND_US, UINT64_MAX};
-    bool unlinked = forget->now.state == VERSION_ABSENT && !forget->now.renamed;
-    for (unsigned polls = 0;; polls++) {
-        if (!file_record_at(&cli->client, file, 0, &now))
-            return false;
-        if (now.state == VERSION_ABSENT || !unlinked || polls == BURIAL_POLLS)
-            break;
-        waiting_sleep(POLL_MS);
-    }
+    if (!read_settled_record(cli, file, &now))
+        return false;
     if (now.state == VERSION_ABSENT) {
         forget->deleted[forget->deleted_count++] = *old;
     } else {

@@ -35,6 +35,13 @@ says 0 "" rm kept/linked
 says 0 "" rm -r --no-wait links
 erases kept/linked 0 "erased from all"
 
+# Its record outlives the last of several names for a while.
+put_secret kept/twice 3000
+ln mount/kept/twice mount/kept/again || die "no hard link"
+says 0 "" snapshot twice
+rm mount/kept/twice mount/kept/again
+erases kept/twice 0 "erased from all"
+
 # Its directory was renamed.
 put_secret old/moved 3000
 says 0 "" snapshot before-rename
@@ -65,7 +72,7 @@ says 1 "a copy of the file remains in the snapshot" history --forget original/in
 is_on_disk copied || die "the snapshot does not keep the clone"
 
 # With snapshots off, the message says that the disks are clean.
-for name in linked before-rename source freeing; do says 0 "" snapshot --release $name; done
+for name in linked twice before-rename source freeing; do says 0 "" snapshot --release $name; done
 says 0 "" config history off
 put_secret unsaved/last 3000
 says 0 "" rm -r --no-wait unsaved
