@@ -6,6 +6,7 @@ accident_runs = {
   'replaced_tree': ['--story', 'replaced_tree', '1'],
   'nested_bucket': ['--story', 'nested_bucket', '1'],
   'pried_copy': ['--story', 'pried_copy', '1'],
+  'trees': ['--story', 'trees', '4', '201'],
   'mixed': ['1', '2', '3'],
 }
 foreach name, arguments : accident_runs
