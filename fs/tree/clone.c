@@ -44,6 +44,7 @@ static struct task *task_new(struct clone *clone, const struct walk_step *step)
                           .parent = step->parent_data,
                           .kind = step->entry->attr.st_mode & S_IFMT,
                           .holds = step->event == WALK_ENTER ? 2 : 1,
+                          .listed = step->entry->attr,
                           .source = vfs_node_ref(step->entry->node)};
     memcpy(task->path, step->path, strlen(step->path) + 1);
     list_init(&task->waiting);
@@ -86,7 +87,8 @@ static void task_finish(struct task *task, bool has_succeeded)
                                                         .path = task->path,
                                                         .kind = task->kind,
                                                         .directory = task_target(task).at,
-                                                        .node = task->target});
+                                                        .node = task->target,
+                                                        .is_substitute = task->is_substitute});
     }
     if (task->state == TASK_NEW && S_ISDIR(task->kind))
         task->state = has_succeeded && task->target != NULL ? TASK_OPEN : TASK_FAILED;

@@ -32,6 +32,7 @@ struct clone_entry {
     mode_t kind;                /* S_IFMT, in the source */
     struct vfs_node *directory; /* that has or lacks the name in the target; NULL if unknown */
     struct vfs_node *node;      /* of a directory in the target; else NULL */
+    bool is_substitute; /* a kept directory is not the source's, and has another owner or mode */
 };
 
 enum clone_stage { CLONE_BEFORE_ENTRIES, CLONE_BEFORE_ATTRIBUTES };

@@ -458,8 +458,13 @@ static void task_meet_existing(struct task *task, const struct vfs_result *found
     bool is_same_kind = (found->attr.st_mode & S_IFMT) == task->kind;
     task->was_there = true;
     task->outcome = is_same_kind ? CLONE_KEPT : CLONE_OTHER_KIND;
-    if (is_same_kind && S_ISDIR(task->kind))
+    if (is_same_kind && S_ISDIR(task->kind)) {
+        const struct stat *was = &task->listed, *is = &found->attr;
         task->target = vfs_node_ref(found->node);
+        task->is_substitute =
+            is->st_ino != was->st_ino &&
+            (is->st_mode != was->st_mode || is->st_uid != was->st_uid || is->st_gid != was->st_gid);
+    }
     if (task->target != NULL && clone_is_unfinished(&found->attr)) {
         task->outcome = CLONE_CREATED;
         reply_clear(&task->inspected);

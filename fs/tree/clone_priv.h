@@ -23,7 +23,9 @@ struct task {
     enum task_state state;
     enum clone_outcome outcome;
     mode_t kind;
-    bool was_there; /* a merging clone has found the name in the target */
+    bool was_there;     /* a merging clone has found the name in the target */
+    bool is_substitute; /* see struct clone_entry */
+    struct stat listed; /* the source; complete only for a directory */
     bool may_be_transient;
     struct list waiting; /* the entries of a directory that has yet to be created */
     size_t holds; /* of a directory: its own creation, the walker, and each unfinished entry */

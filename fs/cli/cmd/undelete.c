@@ -21,11 +21,12 @@
  * directory. A path below .toystore/at would select a snapshot too, so its key takes its place. */
 char *undelete_missing_command(const struct cli *cli, const char *time)
 {
-    const char *path = strstr(cli->typed_operand, ".toystore") ? cli->argv[1] : cli->typed_operand;
-    return base_format("toystore undelete --missing %s%s%s%s",
-                       *path == '\0' || *path == '-' ? "/" : "",
-                       *path != '\0' ? quote_shell(path) : "", time != NULL ? " --at " : "",
-                       time != NULL ? quote_shell(time) : "");
+    const char *typed = cli->typed_operand;
+    bool is_usable = *typed != '\0' && *typed != '-' && strstr(typed, ".toystore") == NULL;
+    return base_format("toystore undelete --missing %s%s%s",
+                       is_usable ? quote_shell(typed)
+                                 : client_quote_key(&cli->client, cli->argv[1]),
+                       time != NULL ? " --at " : "", time != NULL ? quote_shell(time) : "");
 }
 
 /* ---- the list of --missing ---- */

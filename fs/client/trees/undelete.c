@@ -84,6 +84,11 @@ static void note_kept(struct revival *revival, const struct clone_entry *entry)
                S_ISDIR(entry->kind) ? "a program has created this directory meanwhile; it gets its "
                                       "entries, but keeps its own owner, mode and settings"
                                     : "a program has created this name meanwhile, so it is kept");
+    else if (entry->is_substitute)
+        say_at(
+            revival, entry->path,
+            "warning: this is a newer directory with another owner or mode; it gets the entries, "
+            "but keeps its own access rights and settings");
     if (!is_expected && entry->node == NULL)
         count_name(&revival->left_out, entry->kind);
 }

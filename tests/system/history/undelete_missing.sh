@@ -65,6 +65,11 @@ says 0 "restored 3 files and 3 directories" undelete --missing tree/shared --at 
 says 0 "" undelete --missing tree --at whole
 wait_for 10 is_as_before || fail "the tree differs: $(without_times "$m/tree" | diff - "$work/before")"
 
+echo "a private directory that was made again"
+mkdir -m 700 "$m/private" && echo secret >"$m/private/file" && snapshot private
+rm -r "$m/private" && mkdir -m 755 "$m/private"
+says 0 "private: warning: this is a newer directory" undelete --missing private --at private
+
 echo "a tree that was partial long before it was removed"
 rm "$m/tree/fifo"
 for name in first second; do snapshot $name; done
