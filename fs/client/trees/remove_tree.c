@@ -217,22 +217,20 @@ static char *find_short_node(struct remote *remote)
 
 #define UNDO_YIELDS "there is no undo once its space is needed, because a disk of %s is almost full"
 
-static void warn_before_removal(struct remover *remover)
+static void warn_before_removal(const struct remover *remover)
 {
     const char *shown = remover->removal->path;
-    if (remover->undo.time_us != 0)
-        remover->short_node = find_short_node(remover->client->remote);
-    if (remover->short_node != NULL)
-        client_say("removing %s; " UNDO_YIELDS, quote_name(shown), quote_name(remover->short_node));
-    else if (remover->undo.time_us == 0)
+    if (remover->undo.time_us == 0)
         client_say("removing %s without an undo, because no snapshot can be kept: %s",
                    quote_name(shown), remover->undo.why);
+    else if (remover->short_node != NULL)
+        client_say("removing %s; " UNDO_YIELDS, quote_name(shown), quote_name(remover->short_node));
 }
 
 static void explain_undo(const struct remover *remover)
 {
     const struct tree_removal *removal = remover->removal;
-    if (remover->short_node != NULL)
+    if (removal->undo[0] != '\0' && remover->short_node != NULL)
         client_say("removed %s; " UNDO_YIELDS "; until then: toystore undelete --at %s %s",
                    quote_name(removal->path), quote_name(remover->short_node), removal->undo,
                    client_quote_key(remover->client, remover->path));
@@ -287,9 +285,11 @@ static int remove_directory(struct remover *remover, bool *ret_is_in_trash)
     return error == -EPIPE ? EXIT_INDETERMINATE : status;
 }
 
-/* Takes the snapshot, and then checks everything again. */
+/* Takes the snapshot, and then checks everything again. The undo lacks what is written from the
+ * snapshot until the removal, so the cluster report, which waits for silent nodes, comes first. */
 static int prepare_undo(struct remover *remover)
 {
+    remover->short_node = find_short_node(remover->client->remote);
     int status = undo_snapshot_take(remover->client, remover->path, &remover->undo);
     if (status == EXIT_DONE && remover->undo.time_us != 0)
         status = check_snapshot(remover);
