@@ -59,14 +59,18 @@ has_all_keys() { [ "$(ts 1 log | grep -cE ' user([0-9]+) as .* S3 key key\1 for'
 wait_for 30 has_all_keys || fail "concurrent commands: $(ts 1 log | tail -n 13)"
 
 echo "a command that is killed"
-stop_node 3 # so that a snapshot waits for the next minute
-for ((try = 1, status = 0; status == 0; try++)); do
-    toystore --node "$(host 1)" snapshot "killed$try" >/dev/null 2>"$work/err$try" &
-    wait_for 60 grep -q 'waiting for' "$work/err$try" || die "the snapshot does not wait"
-    kill $!
-    wait $!
-    status=$?
-done
+stop_node 3
+mkfifo "$work/go"
+python3 "$system_tests/trees/hook_relay.py" "$(host 11)" "$(host 1)" "touch $work/polls; cat $work/go" \
+    .toystore/config/history >"$work/relay.log" 2>&1 &
+pid_of[relay]=$!
+wait_for 30 grep -q listening "$work/relay.log" || die "the relay does not start"
+toystore --node "$(host 11)" snapshot killed1 >/dev/null 2>&1 &
+wait_for 60 test -e "$work/polls" || die "the command does not wait for its snapshot"
+kill $!
+wait $!
+kill "${pid_of[relay]}"
+: >"$work/go"
 wait_for 60 lists 2 'took the snapshot killed[0-9]+ \(outcome unknown\)$' || fail "no entry for it"
 
 echo "a change while the log has no quorum, and a restart"

@@ -80,7 +80,11 @@ verify() { python3 "$here/load.py" verify "$work/$1" "$work/$2" "${@:3}" || die 
 
 # ---- the stages ----
 
-is_over_quota() { ! cp "$work/random" "$work/$1/full/more" 2>"$work/refusal" && grep -i quota "$work/refusal"; }
+# A copy can succeed during a restarted node's first count, and could then be overwritten for ever.
+is_over_quota() {
+    rm -f "$work/$1/full/more"
+    ! cp "$work/random" "$work/$1/full/more" 2>"$work/refusal" && grep -i quota "$work/refusal"
+}
 
 stages=()
 # run_jobs STAGE MACHINE [RECEIVER'S PROGRAMS]: the machine takes a snapshot, and continues the backup and the mirror.
