@@ -226,6 +226,17 @@ static void take_hand_over(struct core *core, struct operation *operation)
     settings_update(core, hand_over_edit, take_on_last_update, 0);
 }
 
+/* Chooses a lead that would have covered the last try, since each try on slow disks takes many
+ * seconds. Returns false if none is long enough. */
+static bool lengthen_lead(const struct core *core, struct take *take)
+{
+    uint64_t needed_us = ((uint64_t)RESERVE_LEAD_US << take->tries) + RETENTION_HORIZON_US +
+                         core->snapshot_clock.marks.clock_us - take->snapshot.at_us;
+    while (take->tries < TRIES_MAX && (uint64_t)RESERVE_LEAD_US << take->tries <= needed_us)
+        take->tries++;
+    return take->tries < TRIES_MAX;
+}
+
 static void take_on_reserved(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct take *take = running(core);
@@ -240,7 +251,7 @@ static void take_on_reserved(struct core *core, uint64_t handle, enum toystore_s
     /* A read that has missed the put has left its clock at a replica that has acknowledged it. */
     if (core->snapshot_clock.marks.clock_us + RETENTION_HORIZON_US < take->snapshot.at_us)
         move(core, TAKE_HAND_OVER);
-    else if (++take->tries < TRIES_MAX)
+    else if (lengthen_lead(core, take))
         move(core, TAKE_RESERVE);
     else
         fall_back(core, "the storage nodes answer too slowly", 0, "");

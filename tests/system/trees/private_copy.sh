@@ -25,7 +25,7 @@ resume_copy() { # NAME: returns its exit status
 
 pause_copy first source site/release
 prints "" ls site
-[ "$(ls -A "$m" "$m/site" | xargs)" = "$m: site source $m/site:" ] || fail "the mount lists $(ls -A "$m" "$m/site")"
+[ "$(find "$m" "$m/site" -mindepth 1 -maxdepth 1 -printf '%P\n' | sort | xargs)" = "site source" ] || fail "the mount lists $(ls -A "$m" "$m/site")"
 s3 1 GET '/site?list-type=2' | grep '<Key>' && fail "S3 lists the copy"
 files=$(toystore backup - 2>"$work/backup.log" | tar -t | grep -c '/f[0-9]$')
 [ "$files" = 10 ] || fail "a backup has $files files"
