@@ -9,7 +9,7 @@ static bool is_housekeeping(struct slice key)
 {
     return key_has_prefix(key, KEY_RESERVED "/config/") || key_has_prefix(key, KEY_LAYOUTS) ||
            key_has_prefix(key, KEY_SESSIONS) || key_has_prefix(key, KEY_QUOTA_USE) ||
-           slice_equal(key, slice_str(KEY_BACKUP));
+           key_has_prefix(key, KEY_RECLAIM) || slice_equal(key, slice_str(KEY_BACKUP));
 }
 
 /* Returns true for file records and extent pages. The sweep for orphaned chunks reads them, and

@@ -83,6 +83,7 @@ static bool has_same_content(struct slice key, const struct version *a, const st
 bool fork_is_bookkeeping(struct slice key)
 {
     static const char *const prefixes[] = {KEY_LOCKS,
+                                           KEY_RECLAIM,
                                            KEY_SESSIONS,
                                            KEY_LAYOUTS,
                                            KEY_DELEGATORS,

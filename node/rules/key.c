@@ -194,27 +194,33 @@ struct toystore_bytes key_part(char text[PART_KEY_SIZE_MAX], const char *room,
     return (struct toystore_bytes){text, (size_t)size};
 }
 
-struct op_id key_file(struct slice key)
+struct op_id op_of_text(struct slice text)
 {
-    static const char *const prefixes[] = {KEY_FILES, KEY_CHUNKS, KEY_PAGES};
     static const char digits[] = "0123456789abcdef";
-    struct op_id file = {.sequence = 0};
-    size_t at = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
-        if (key_has_prefix(key, prefixes[i]))
-            at = strlen(prefixes[i]);
-    if (at == 0 || key.size < at + OP_TEXT_SIZE)
-        return file;
+    struct op_id op = {.sequence = 0};
+    if (text.size < OP_TEXT_SIZE)
+        return op;
     for (size_t i = 0; i < OP_TEXT_SIZE; i++) {
-        const char *digit = memchr(digits, key.data[at + i], sizeof digits - 1);
+        const char *digit = memchr(digits, text.data[i], sizeof digits - 1);
         if (digit == NULL)
             return (struct op_id){.sequence = 0};
         if (i < 2 * SESSION_SIZE)
-            file.session.bytes[i / 2] = (uint8_t)(file.session.bytes[i / 2] << 4 | (digit - digits));
+            op.session.bytes[i / 2] = (uint8_t)(op.session.bytes[i / 2] << 4 | (digit - digits));
         else
-            file.sequence = file.sequence << 4 | (uint64_t)(digit - digits);
+            op.sequence = op.sequence << 4 | (uint64_t)(digit - digits);
     }
-    return file;
+    return op;
+}
+
+struct op_id key_file(struct slice key)
+{
+    static const char *const prefixes[] = {KEY_FILES, KEY_CHUNKS, KEY_PAGES};
+    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++) {
+        size_t at = strlen(prefixes[i]);
+        if (key_has_prefix(key, prefixes[i]))
+            return op_of_text(slice_of(key.data + at, key.size - at));
+    }
+    return (struct op_id){.sequence = 0};
 }
 
 struct op_id key_part_name(struct slice key)

@@ -14,6 +14,7 @@
 #define KEY_CHUNKS   ".toystore/chunks/"
 #define KEY_PAGES    ".toystore/pages/"
 #define KEY_LOCKS    ".toystore/locks/"
+#define KEY_RECLAIM  ".toystore/reclaim/" /* rules/open_files.h */
 /* Followed by a FILEID: the stored usage of a quota, whose counter is a replica of this key. */
 #define KEY_QUOTA_USE ".toystore/quotas/"
 #define KEY_BACKUP   ".toystore/backup" /* when the last whole one was begun, in seconds */
@@ -58,6 +59,8 @@ void op_text(char text[OP_TEXT_SIZE + 1], const struct op_id *op);
 
 /* The FILEID in the key of a file record, a chunk or a page; zero for any other key. */
 struct op_id key_file(struct slice key);
+/* Parses the digits of op_text() at the start of `text`; zero if there are none. */
+struct op_id op_of_text(struct slice text);
 /* The name of the chunk or page that has this key; zero for any other key. */
 struct op_id key_part_name(struct slice key);
 

@@ -13,6 +13,7 @@
 #include "core/retire/clean_end.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
+#include "rules/open_files.h"
 #include "rules/judge.h"
 #include "rules/listing.h"
 
@@ -674,7 +675,7 @@ void ask_put(struct core *core, const struct toystore_request *request,
     /* Locks end with the process; and who else changes a small file asks whether its maker lives.
      */
     bool makes = memcmp(request->attributes.file.session, core->session.bytes, SESSION_SIZE) == 0;
-    if (makes || key_has_prefix(put->key, KEY_LOCKS))
+    if (makes || key_has_prefix(put->key, KEY_LOCKS) || key_has_prefix(put->key, KEY_OPEN_LISTS))
         session_stores(core, &put->name.id.session);
     put->put.touches = request->change == TOYSTORE_TOUCH;
     key_cache_put_begin(core, &put->put, put->key,

@@ -138,11 +138,12 @@ bool key_cache_may_watch(const struct core *core)
 }
 
 /* Whether a get of the key may request leases now. All members must support leases. Immutable keys
- * need none. */
+ * need none, and a silent holder must not delay the announcement of open files. */
 bool key_cache_may_lease(const struct core *core, struct slice key)
 {
     return protocol_allows(core, PROTOCOL_LEASES) && !core->config.asks_always &&
            !key_is_immutable(key) && !key_is_durable(key) && read_quorums_overlap(core) &&
+           !key_has_prefix(key, KEY_RECLAIM) &&
            !(key_has_prefix(key, KEY_LOCKS) && protocol_allows(core, PROTOCOL_WATCHES));
 }
 

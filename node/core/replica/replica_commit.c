@@ -127,6 +127,8 @@ static enum batch_need need_of(const struct replica_op *op, struct slice record)
         slice_equal(op->work.key, slice_str(KEY_LOSSES)) ||
         slice_equal(op->work.key, slice_str(KEY_ADMIN_LOG)))
         return BATCH_ESSENTIAL;
+    if (key_has_prefix(op->work.key, KEY_RECLAIM) && record.size > op->before.size)
+        return BATCH_DECIDES;
     if (op->depth != REPLICA_DECODED)
         return op->before.size > 0 && record.size <= op->before.size + REWRITE_GROWTH_MAX
                    ? BATCH_REWRITES

@@ -294,14 +294,15 @@ static bool is_of_same_file(struct slice part, struct slice other)
     return slice_equal(key_parent(part), key_parent(other));
 }
 
-/* Locks, registrations of mounts and the usage of quotas hold no data. The record of losses and the
- * log of administrative changes report their own loss. */
+/* Locks, registrations of mounts, the usage of quotas and the lists of open files and garbage hold
+ * no data. The record of losses and the log of administrative changes report their own loss. */
 static bool holds_data(struct slice key)
 {
     return !key_has_prefix(key, KEY_LOCKS) && !key_has_prefix(key, KEY_DELEGATORS) &&
            !key_has_prefix(key, KEY_LAYOUTS) && !slice_equal(key, slice_str(KEY_LOSSES)) &&
            !slice_equal(key, slice_str(KEY_ADMIN_LOG)) &&
-           !slice_equal(key, slice_str(KEY_LOST_PARTS)) && !key_has_prefix(key, KEY_QUOTA_USE);
+           !slice_equal(key, slice_str(KEY_LOST_PARTS)) && !key_has_prefix(key, KEY_QUOTA_USE) &&
+           !key_has_prefix(key, KEY_RECLAIM);
 }
 
 static void examine_next(struct core *core)

@@ -140,7 +140,8 @@ enum action_type {
 enum batch_need {
     BATCH_ADDS,     /* new data: refused once only the reserve is left */
     BATCH_DECIDES,  /* new data that a witness accepts in place of a data replica: may use most of
-                       the reserve, because a refusal would leave the put in doubt */
+                       the reserve, because a refusal would leave the put in doubt. So may the
+                       lists of open files and garbage, which deletions need */
     BATCH_REWRITES, /* replaces one record by one with the same payload or less, as a deletion does
                        that keeps the old value for a snapshot: never refused for its size */
     BATCH_OPTIONAL, /* background work that can wait: never uses the reserve, however small it is */

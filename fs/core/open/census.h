@@ -1,0 +1,61 @@
+/* census: reads which files the members have announced as open (PROTOCOL 28).
+ *
+ * The file systems of a process share one census, so its requests do not grow with their garbage.
+ * It sends nothing while nobody waits. */
+#ifndef TOYSTORE_FS_OPEN_CENSUS_H
+#define TOYSTORE_FS_OPEN_CENSUS_H
+
+#include "fs/core/store/store_face.h"
+
+#include "base/list.h"
+#include "rules/open_files.h"
+#include "wire/messages.h"
+
+enum {
+    CENSUS_SIGNAL_AFTER_MS = 3000, /* the age at which garbage can be asked about */
+    CENSUS_READ_AFTER_MS = 2000    /* from the signal to the read */
+};
+
+/* An open list, as it was last read. */
+struct census_list {
+    struct op_id id;            /* its owner's session, and its number */
+    struct toystore_op version; /* none: it could not be read */
+    struct open_item *items;    /* sorted by FILEID */
+    size_t count;
+};
+
+/* A caller that waits for a read. Zero it, and set `done`. */
+struct census_wait {
+    struct list link;
+    uint64_t made_ns;
+    void (*done)(struct census_wait *wait, int error);
+};
+
+struct open_census *census_new(const struct store_face *face);
+/* Call this when the store answers no more requests. Accepts NULL. */
+void census_free(struct open_census *census);
+
+/* Starts a read that covers the garbage made up to the monotonic time `made_ns`; 0 needs no grace
+ * period. Calls wait->done once from the event loop, unless census_cancel() comes first. */
+void census_ask(struct open_census *census, struct census_wait *wait, uint64_t made_ns);
+static inline bool census_is_awaited(const struct census_wait *wait)
+{
+    return list_linked(&wait->link);
+}
+static inline void census_cancel(struct census_wait *wait)
+{
+    list_remove(&wait->link);
+}
+
+/* Returns true if the last read was complete, and can judge garbage that was made at `made_ns`. */
+bool census_covers(const struct open_census *census, uint64_t made_ns);
+/* The lists of the last read. They stay valid until the event loop runs again. */
+const struct census_list *census_lists(const struct open_census *census, size_t *ret_count);
+/* Returns true if an entry of `list` keeps the garbage of these versions of the file. */
+bool census_list_keeps(const struct census_list *list, const struct op_id *file,
+                       struct replaced_versions replaced);
+/* The same for any list. */
+bool census_keeps(const struct open_census *census, const struct op_id *file,
+                  struct replaced_versions replaced);
+
+#endif
