@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "client/client.h"
 
-/* What was in the trash, or being copied, when the command began, and still is. */
+/* The trash entries and unfinished copies that existed when the command began, and still exist. */
 struct trash_remains {
     struct buf messages; /* each ends with a NUL */
 };
