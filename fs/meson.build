@@ -76,6 +76,8 @@ fs_names = [
   'core/requests/export_gc.c',
   'core/requests/fs.c',
   'core/requests/fsync.c',
+  'core/requests/garbage_collector.c',
+  'core/requests/garbage_pass.c',
   'core/requests/holes.c',
   'core/requests/deferred.c',
   'core/requests/leftover_sweep.c',
@@ -111,6 +113,7 @@ fs_names = [
 subdir('core/chunks')
 subdir('core/listing')
 subdir('core/locks')
+subdir('core/open')
 subdir('core/quotas')
 subdir('vfs')
 subdir('tree')

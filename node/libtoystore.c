@@ -13,8 +13,11 @@
 #include "node_thread.h"
 #include "options.h"
 
+#include "fs/core/open/announcer.h"
+#include "fs/core/open/census.h"
 #include "fs/core/requests/deferred.h"
 #include "fs/core/requests/fs.h"
+#include "fs/core/requests/garbage_collector.h"
 #include "fs/core/requests/leftover_sweep.h"
 #include "secret/secrets.h"
 #include "fs/core/store/backend_node.h"
@@ -111,6 +114,24 @@ static bool has_cleanups(void *sweep)
     return leftover_sweep_has_cleanups(sweep);
 }
 
+static bool is_first(void *node)
+{
+    return node_is_first(node);
+}
+
+/* Creates what the file systems of the process share. */
+static void start_file_layer(struct toystore *node)
+{
+    node->sweep = base_alloc(sizeof *node->sweep);
+    struct store_face face = backend_node(&node->self);
+    face.announcer = node->announcer = announcer_new(&face);
+    face.census = node->census = open_census_new(&face);
+    leftover_sweep_init(node->sweep, face);
+    node_set_cleanups(node, has_cleanups, node->sweep);
+    if (node_facts(node).is_storing)
+        node->collector = garbage_collector_new(&face, is_first, node);
+}
+
 /* ---- beginning and end ---- */
 
 int toystore_new(const struct toystore_config *config, struct toystore **ret_node, char *error,
@@ -152,9 +173,7 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
     node->data = config->data ? text_path(config->data) : NULL;
     if (node_facts(node).is_storing)
         node->hold_watch = hold_watch_start(node->driver, more->file, node->data);
-    node->sweep = base_alloc(sizeof *node->sweep);
-    leftover_sweep_init(node->sweep, backend_node(&node->self));
-    node_set_cleanups(node, has_cleanups, node->sweep);
+    start_file_layer(node);
     if (access(SECRET_FILE, R_OK) == 0)
         status = toystore_secret_file(node, SECRET_FILE, error, error_size);
     if (status != 0) {
@@ -269,6 +288,9 @@ void toystore_free(struct toystore *node)
     }
     node_leftovers_save(node);
     leftover_sweep_destroy(node->sweep);
+    garbage_collector_free(node->collector);
+    open_census_free(node->census);
+    announcer_free(node->announcer);
     free(node->sweep);
     free(node->data);
     driver_free(node->driver);

@@ -2,6 +2,7 @@
 #include "node_facts.h"
 
 #include "core/ask/ask.h"
+#include "core/history/history_priv.h"
 #include "core/report/report.h"
 #include "core/retire/clean_end.h"
 #include "core/state/state.h"
@@ -17,6 +18,11 @@ struct node_facts node_facts(struct toystore *node)
     for (size_t i = 0; node->ready && i < CLUSTER_ID_SIZE; i++)
         snprintf(facts.cluster + 2 * i, 3, "%02x", core->self.cluster[i]);
     return facts;
+}
+
+bool node_is_first(struct toystore *node)
+{
+    return node->ready && !node->stopped && keeper_is_first(driver_core(node->driver));
 }
 
 void node_refuse_simple(struct toystore *node, bool refuses)

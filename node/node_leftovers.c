@@ -3,7 +3,9 @@
  * cost their next reader a get. */
 #include "node_leftovers.h"
 
+#include "fs/core/requests/fs.h"
 #include "fs/core/requests/leftover_sweep.h"
+#include "io/open_files_hook.h"
 #include "node_facts.h"
 #include "node_thread.h"
 #include "trusted_path.h"
@@ -28,6 +30,16 @@ struct visit {
 struct leftovers *node_leftovers(struct toystore *node)
 {
     return &node->sweep->leftovers;
+}
+
+static bool is_open(void *fs, const struct toystore_op *file)
+{
+    return fs_process_has_file_open(fs, file);
+}
+
+void node_report_open_files(struct toystore *node)
+{
+    open_files_hook_set(node->driver, is_open, node->sweep->fs);
 }
 
 /* ---- on the node's thread ---- */

@@ -2,7 +2,7 @@
  * its start and its end. Those that remain at the end go into a spool (spool.h), from which a later
  * node or command on this machine takes them.
  *
- * Except for node_leftovers(), these functions block. Call them on one thread, not the node's. */
+ * Except for the first two, these functions block. Call them on one thread, not the node's. */
 #ifndef TOYSTORE_NODE_LEFTOVERS_H
 #define TOYSTORE_NODE_LEFTOVERS_H
 
@@ -18,6 +18,10 @@ static inline struct spool_place leftovers_spool_place(const char *cluster, cons
 
 /* Returns the node's list of unfinished cleanups, which its file systems share. */
 struct leftovers *node_leftovers(struct toystore *node);
+
+/* Makes the node answer InUse for all file systems of the process. Call it before the node runs,
+ * and only if the process stores no chunks by other means. */
+void node_report_open_files(struct toystore *node);
 
 /* Adopts the unfinished cleanups that ended processes have saved. Call it about once a second. */
 void node_leftovers_update(struct toystore *node);

@@ -12,13 +12,19 @@
 #include <pthread.h>
 
 struct hold_watch;
+struct announcer;
+struct garbage_collector;
 struct leftover_sweep;
+struct open_census;
 
 struct toystore {
     struct toystore *self; /* for the file layer's store_face */
     struct driver *driver;
     /* Its file system also deletes a file whose last name a client has removed. */
     struct leftover_sweep *sweep;
+    struct announcer *announcer;
+    struct open_census *census;
+    struct garbage_collector *collector; /* NULL on a client */
     struct transfer_queues transfers;
     struct spool spool;                /* see node_leftovers.h */
     char *data;                        /* the data directory, or NULL */

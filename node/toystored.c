@@ -5,6 +5,7 @@
 #include "sd_notify.h"
 #include "options.h"
 #include "memory_trim.h"
+#include "node_leftovers.h"
 #include "node_load.h"
 #include "node_thread.h"
 #include "oom_score.h"
@@ -266,6 +267,7 @@ static int run(const struct toystore_config *config, const struct options_more *
         /* An address may be free, or there, at the next start. */
         return fail(error, status == -EADDRINUSE || status == -EADDRNOTAVAIL ? 1 : 2);
     }
+    node_report_open_files(running);
     struct clock_keeper *clock_keeper = clock_keeper_start(running);
     struct store_face face = backend_node(&running);
     struct trash_keeper *trash_keeper = more->witness != FLAG_YES ? trash_keeper_start(&face) : NULL;

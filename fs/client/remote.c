@@ -1,6 +1,7 @@
 /* The command line's connection to a node. It sends requests, including the file layer's through
  * the store face, matches the replies, and runs timers. */
 #include "client/remote_priv.h"
+#include "fs/core/open/census.h"
 
 #include "base/clock.h"
 #include "client/dial.h"
@@ -201,6 +202,7 @@ static unsigned face_protocol(void *arg)
 struct store_face remote_face(struct remote *remote)
 {
     return (struct store_face){.arg = remote,
+                               .census = remote->census,
                                .submit = face_submit,
                                .op_new = face_op_new,
                                .after = face_after,
@@ -500,6 +502,8 @@ static struct remote *open_with(const char *node, const struct guard *with, unsi
     remote_be_patient(remote, patience_ms);
     list_init(&remote->pending);
     list_init(&remote->timers_set);
+    struct store_face face = remote_face(remote);
+    remote->census = open_census_new(&face);
     remote->tls = with ? tls_new(with, false) : NULL;
     if (remote->tls)
         take_sealed(remote, slice_of(NULL, 0)); /* begins */
@@ -558,6 +562,7 @@ void remote_reopen(struct remote *remote)
 
 void remote_close(struct remote *remote)
 {
+    open_census_free(remote->census);
     while (!list_empty(&remote->pending))
         free(container_of(list_pop_front(&remote->pending), struct pending, link));
     while (!list_empty(&remote->timers_set))

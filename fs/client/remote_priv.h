@@ -34,7 +34,8 @@ struct remote {
     uint32_t ids;
     uint32_t protocol;                     /* the cluster's protocol version as of Hello */
     char cluster[2 * CLUSTER_ID_SIZE + 1]; /* its id, in hexadecimal */
-    struct leftovers *leftovers;           /* see client/leftovers.h; may be NULL */
+    struct open_census *census;
+    struct leftovers *leftovers; /* see client/leftovers.h; may be NULL */
     struct remote_clock clock;
     struct buf in, out;
     size_t sent; /* bytes of `out` that the socket has taken */

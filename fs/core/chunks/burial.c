@@ -399,7 +399,13 @@ static void unlink_load(struct unlink *op)
 static void release_pieces(const struct unlink *op, const struct toystore_result *result)
 {
     static const struct extent_map nothing;
-    struct replaced_record replaced = {.old = op->version.op, .gone = &op->pieces, .map = &nothing};
+    const struct toystore_attributes *attributes = &op->version.attributes;
+    struct replaced_record replaced = {
+        .old = op->version.op,
+        .gone = &op->pieces,
+        .map = &nothing,
+        .bytes = attributes->size - min_u64(attributes->size, attributes->rdev), /* its holes */
+        .key = op->gone_count > 0 ? op->gone[0] : slice_of(NULL, 0)};
     bool is_deleted = result->status == TOYSTORE_OK && !result->sloppy;
     if (!fs_delegates(op->fs)) /* a delegation may never publish the tombstone */
         replaced.tombstone = result->op;

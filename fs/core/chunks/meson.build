@@ -22,6 +22,7 @@ fs_names += [
   'core/chunks/page_walk.c',
   'core/chunks/reclaim.c',
   'core/chunks/reclaim_backlog.c',
+  'core/chunks/reclaim_readers.c',
   'core/chunks/reclaim_requests.c',
   'core/chunks/reclaim_throttle.c',
   'core/chunks/record_load.c',

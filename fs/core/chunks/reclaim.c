@@ -3,8 +3,8 @@
  * A file record is replaced and deleted by conditional, exclusive puts alone: there are no siblings
  * of it, a version that was replaced never comes back, and whoever still works on it is told
  * CONFLICT. So once such a put was answered OK, what the old version named and the new one does not
- * is garbage. It is deleted a few seconds later, for readers of other mounts that are in the middle
- * of it, and not before this mount's own open files have let go of it.
+ * is garbage. It is deleted a few seconds later, unless an open file keeps it (reclaim_readers.c),
+ * and not before this mount's own open files have let go of it.
  *
  * A power loss may bring a version back that was replaced by one that was not durable yet. So what
  * has replaced it is made durable first, with its pieces, and then looked at: had it been lost
@@ -48,25 +48,51 @@ static bool waits_for_open_file(struct remains *remains)
     return true;
 }
 
+/* Returns the queue for the next request of due remains. */
+static struct list *next_queue(struct remains *remains)
+{
+    struct backlog *backlog = remains->backlog;
+    if (remains->readers == READERS_UNKNOWN)
+        return &backlog->to_ask;
+    if (remains->readers == READERS_SOME)
+        return &backlog->to_store;
+    return remains->synced || remains->durable ? &backlog->ready : &backlog->to_sync;
+}
+
+/* Frees remains whose deletion has finished or was given up, and tells the collector. */
+static void end_remains(struct remains *remains)
+{
+    waitq_fn *done = remains->done;
+    void *arg = remains->done_arg;
+    int error = list_empty(&remains->garbage) && remains->tries < RECLAIM_TRIES ? 0 : -EIO;
+    remains_free(remains);
+    if (done != NULL)
+        done(arg, error);
+}
+
 /* Frees due remains, or queues them for their next request. If they have to wait for a request in
  * flight, its end schedules them again. */
 static void examine(struct remains *remains)
 {
     struct backlog *backlog = remains->backlog;
     heap_remove(&backlog->waiting, &remains->waiting);
-    if (remains->open > 0 && (remains_are_over(remains) || !remains->durable))
+    if (remains->readers == READERS_UNKNOWN &&
+        (remains->unnamed || !reclaim_heeds_readers(remains->fs)))
+        remains->readers = READERS_NONE;
+    bool is_deleting = remains->durable && remains->readers == READERS_NONE;
+    if (remains->open > 0 && (remains_are_over(remains) || !is_deleting))
         return;
-    if (!remains_are_over(remains) && waits_for_open_file(remains))
+    if (!remains_are_over(remains) && remains->readers == READERS_NONE &&
+        waits_for_open_file(remains))
         return;
     bool overflows = !remains->is_overdue && backlog->overdue >= RECLAIM_OVERDUE_MAX &&
                      remains->open == 0 && !reclaim_is_hurried(remains->fs);
     if (remains_are_over(remains) || overflows) {
-        remains_free(remains);
+        end_remains(remains);
         return;
     }
-    remains_set_overdue(remains, true);
-    list_push_back(remains->synced || remains->durable ? &backlog->ready : &backlog->to_sync,
-                   &remains->queued);
+    remains_set_overdue(remains, remains->readers != READERS_UNKNOWN || remains->tries > 0);
+    list_push_back(next_queue(remains), &remains->queued);
 }
 
 /* Returns the time up to which remains count as due. It advances in steps: in a busy file system,
@@ -93,9 +119,25 @@ static void examine_due(struct fs *fs)
     }
 }
 
+/* A file system that ends cannot wait for the census. It stores its garbage once the cleanups of
+ * removed names have added theirs, so that a list has many files. */
+static void skip_census(const struct fs *fs, struct backlog *backlog)
+{
+    if (fs->chunks->burials > 0)
+        return;
+    for (struct list *link; (link = list_pop_front(&backlog->to_ask)) != NULL;)
+        list_push_back(&backlog->to_store, link);
+}
+
 /* Remains take turns, so that a huge file does not hold up the others. */
 static void start_requests(struct fs *fs, struct backlog *backlog)
 {
+    if (reclaim_is_hurried(fs))
+        skip_census(fs, backlog);
+    else
+        reclaim_ask_for_readers(fs, backlog);
+    while (backlog->syncs < RECLAIM_SYNCS_MAX && !list_empty(&backlog->to_store))
+        reclaim_store_next_list(fs, backlog);
     while (backlog->syncs < RECLAIM_SYNCS_MAX && !list_empty(&backlog->to_sync))
         reclaim_sync_next_batch(fs, backlog);
     while (fs->chunks->reclaiming < RECLAIM_OPEN_MAX && !list_empty(&backlog->ready)) {
@@ -265,12 +307,37 @@ static struct remains *follow(struct fs *fs, const struct toystore_op *file,
             continue;
         remains->record = replaced->now;
         remains->anchored = remains->anchored || replaced->durable;
+        if (op_none(&replaced->now))
+            remains->versions.count = 0;
         last = remains;
     }
     bool joins = last && !last->synced && last->open == 0 && last->tries == 0 &&
                  last->anchored == replaced->durable &&
                  fs_clock_ns(fs) - last->begun_ns < RECLAIM_JOIN_MS * 1000000ull;
     return joins ? last : NULL;
+}
+
+static void begin_grace_period(struct remains *remains)
+{
+    uint64_t ms = reclaim_heeds_readers(remains->fs) ? CENSUS_SIGNAL_AFTER_MS : RECLAIM_DELAY_MS;
+    remains->readers = READERS_UNKNOWN;
+    remains->made_ns = fs_clock_ns(remains->fs);
+    remains->due_ns = remains->made_ns + ms * 1000000;
+}
+
+/* Adds what a garbage list says about a replaced version. */
+static void describe(struct remains *remains, const struct replaced_record *replaced)
+{
+    struct replaced_versions *versions = &remains->versions;
+    if (list_empty(&remains->garbage))
+        versions->first = replaced->content_version;
+    versions->count =
+        op_none(&replaced->now)
+            ? 0
+            : content_version_distance(versions->first, replaced->content_version) + 1;
+    remains->bytes += replaced->bytes;
+    if (remains->key == NULL && replaced->key.size > 0)
+        remains->key = blob_copy(replaced->key);
 }
 
 void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
@@ -284,8 +351,9 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
         remains->own = true;
         remains_join_file(remains);
     }
-    remains->since_ns = fs_clock_ns(fs);
-    remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
+    begin_grace_period(remains);
+    describe(remains, replaced);
+    remains->since_ns = remains->made_ns;
     remains->record = replaced->now;
     remains->durable_record = op_none(&replaced->now) ? replaced->tombstone : replaced->now;
     remains->anchored = replaced->durable;
@@ -302,6 +370,8 @@ void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystor
 {
     struct remains *remains = remains_new(fs, file);
     remains_join_file(remains);
+    if (reclaim_heeds_readers(fs))
+        begin_grace_period(remains);
     remains->since_ns = UINT64_MAX;
     remains->record = remains->durable_record = record;
     for (size_t i = 0; i < count; i++)

@@ -11,6 +11,9 @@ struct replaced_record {
     const struct extent_map *map;  /* what `now` shows */
     bool durable;                  /* `now` was put durably */
     struct toystore_op tombstone;  /* of a deleted record; none: the SYNC has to read it first */
+    uint32_t content_version;      /* of `old`, unless the record was deleted */
+    uint64_t bytes;                /* of file data in `gone` */
+    struct slice key;              /* a name that the file has or had; may be empty */
 };
 
 void reclaim_init(struct fs *fs);
@@ -25,7 +28,8 @@ void reclaim_unnamed(struct fs *fs);
 /* Like reclaim_unnamed(), and calls `done` when those chunks are deleted or a delete has failed,
  * possibly before returning. */
 void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
-/* All that can go now goes, then `done`, which may come from inside. */
+/* Deletes all garbage without a pause, or stores it in garbage lists. Then calls `done`, possibly
+ * before returning. */
 void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
 /* Returns true if cleanups must not pause, because the file system or its process is ending. */
 bool reclaim_is_hurried(const struct fs *fs);
@@ -40,6 +44,10 @@ bool reclaim_delays(struct fs *fs, void (*resume)(void *arg), void *arg);
  * the version that was just read, or none. */
 void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystore_op record,
                    const struct leftover_piece *pieces, size_t count);
+/* Deletes the pieces of an item of a garbage list, which no open file keeps, unless the file record
+ * uses any of them. It starts with the next reclaim_run(), which may call `done`: with 0 if the
+ * item is obsolete, and otherwise with an error. fs_free() drops the call. */
+void reclaim_collect(struct fs *fs, const struct garbage_item *item, waitq_fn *done, void *arg);
 /* Adds the pieces that wait for their deletion to the notes of the process. */
 void reclaim_note_all(struct fs *fs);
 /* While reclamation is held, it starts no request. */

@@ -15,6 +15,8 @@ struct backlog *reclaim_backlog(const struct fs *fs)
 static struct backlog *backlog_new(struct fs *fs)
 {
     struct backlog *backlog = base_alloc(sizeof *backlog);
+    list_init(&backlog->to_ask);
+    list_init(&backlog->to_store);
     list_init(&backlog->to_sync);
     list_init(&backlog->ready);
     list_init(&backlog->unnamed);
@@ -26,6 +28,7 @@ static void backlog_free(struct backlog *backlog)
 {
     assert(backlog->overdue == 0 && backlog->files.count == 0);
     reclaim_throttle_release(&backlog->throttle, true);
+    census_cancel(&backlog->census);
     heap_free(&backlog->waiting);
     map_free(&backlog->files);
     free(backlog);
@@ -98,6 +101,23 @@ void remains_schedule(struct remains *remains)
         list_push_back(&backlog->unnamed, &remains->unnamed_link);
 }
 
+void remains_fail(struct remains *remains)
+{
+    struct fs *fs = remains->fs;
+    uint64_t now_ns = fs_clock_ns(fs);
+    if (remains->tries >= RECLAIM_TRIES)
+        return;
+    if (reclaim_is_hurried(fs)) {
+        LIST_ITEMS (struct remains, other, &fs->chunks->garbage, link) {
+            other->tries = RECLAIM_TRIES;
+            remains_schedule(other);
+        }
+    } else if (remains->due_ns <= now_ns) { /* of requests that fail together one counts */
+        uint64_t pause_ms = (uint64_t)RECLAIM_STEP_MS << ++remains->tries;
+        remains->due_ns = now_ns + min_u64(pause_ms, RECLAIM_PAUSE_MAX_MS) * 1000000;
+    }
+}
+
 void remains_free_piece(struct piece *piece)
 {
     piece->remains->backlog->throttle.removed++;
@@ -132,6 +152,7 @@ void remains_free(struct remains *remains)
     remains_forget_garbage(remains);
     extent_map_free(&remains->needed);
     segments_free(&remains->asked);
+    blob_unref(&remains->key);
     remains_set_overdue(remains, false);
     leave_file(remains);
     heap_remove(&remains->backlog->waiting, &remains->waiting);
@@ -173,8 +194,14 @@ void remains_state(struct state_io *io, struct remains *remains)
         state_op(io, &piece->op);
         STATE_FIELD(io, piece->page);
     }
+    STATE_FIELD(io, remains->versions.first);
+    STATE_FIELD(io, remains->versions.count);
+    STATE_FIELD(io, remains->bytes);
+    state_blob(io, &remains->key);
     state_end(io, group);
     segment_table_free(&table);
+    if (state_is_read(io)) /* the next worker asks the census again */
+        remains->made_ns = min_u64(remains->since_ns, fs_clock_ns(remains->fs));
     if (state_is_read(io) && !remains->unnamed)
         remains_join_file(remains);
     if (state_is_read(io))

@@ -25,24 +25,6 @@ static void piece_key(struct file_key *ret, const struct piece *piece)
 
 /* ---- making the replacing version durable, and then deleting the garbage ---- */
 
-/* Backs off exponentially after a failed request. At shutdown, gives up on all garbage instead. */
-static void failed(struct remains *remains)
-{
-    struct fs *fs = remains->fs;
-    uint64_t now_ns = fs_clock_ns(fs);
-    if (remains->tries >= RECLAIM_TRIES)
-        return;
-    if (reclaim_is_hurried(fs)) {
-        LIST_ITEMS (struct remains, other, &fs->chunks->garbage, link) {
-            other->tries = RECLAIM_TRIES;
-            remains_schedule(other);
-        }
-    } else if (remains->due_ns <= now_ns) { /* of requests that fail together one counts */
-        uint64_t pause_ms = (uint64_t)RECLAIM_STEP_MS << ++remains->tries;
-        remains->due_ns = now_ns + min_u64(pause_ms, RECLAIM_PAUSE_MAX_MS) * 1000000;
-    }
-}
-
 /* Forgets the lost replacing file version, so that the next read finds the current one. */
 static void forget_version(struct remains *remains)
 {
@@ -59,7 +41,7 @@ static void pages_on_synced(void *arg, int error)
     if (error == FIRM_VANISHED)
         forget_version(remains);
     if (error < 0)
-        failed(remains);
+        remains_fail(remains);
     else
         remains->needed.has_unsynced_pages = false;
     remains_schedule(remains);
@@ -95,7 +77,7 @@ static void batch_on_synced(void *arg, const struct toystore_result *result)
         if (result->status == TOYSTORE_INDETERMINATE && batch->count == 1)
             forget_version(remains);
         if (result->status != TOYSTORE_OK) {
-            failed(remains);
+            remains_fail(remains);
         } else {
             for (size_t j = 0; j < remains->asked.count; j++)
                 remains->asked.items[j]->synced = true;
@@ -194,7 +176,7 @@ static void check_on_searched(void *arg, int result)
     if (result == RECORD_USES_PIECE)
         remains_forget_garbage(remains);
     else if (result < 0)
-        failed(remains);
+        remains_fail(remains);
     else
         now_durable(remains);
     remains_schedule(remains);
@@ -223,13 +205,13 @@ static void reclaim_looked(void *arg, const struct toystore_result *result)
     count_requests(remains, -1);
     bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
     if (!answered || result->sloppy) {
-        failed(remains);
+        remains_fail(remains);
     } else if (!ours && remains->anchored) { /* the replaced version cannot return */
         remains->durable = true;
     } else if (!ours && op_equal(&remains->record, &remains->asked_record)) { /* is it durable? */
         remains->record = remains->durable_record = op;
         remains->own = remains->synced = false;
-        failed(remains);
+        remains_fail(remains);
     } else if (ours && shown && !remains->own) {
         check_version(remains, shown);
         return;
@@ -258,7 +240,7 @@ static void deleted(void *arg, const struct toystore_result *result)
         remains_free_piece(piece);
     } else {
         list_push_back(&remains->garbage, &piece->link);
-        failed(remains);
+        remains_fail(remains);
     }
     remains_schedule(remains);
     reclaim_run(remains->fs);

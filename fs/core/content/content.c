@@ -73,6 +73,7 @@ void content_unref(struct content *content)
         return;
     struct fs *fs = content->fs;
     assert(waitq_empty(&content->waiters) && !content_loading(content));
+    announcement_end(&content->announcement);
     fs_cancel_timer(fs, &content->timer);
     fs_cancel_timer(fs, &content->attributes_timer);
     outbox_sent(fs, content->outbox, content->outbox->unsent);
@@ -92,6 +93,29 @@ void content_count_handles(struct content *content, int writers, int readers)
 {
     content->writers += (unsigned)writers;
     content->readers += (unsigned)readers;
+    if (writers > 0)
+        content_announce(content);
+}
+
+static bool has_pieces(const struct extent_map *map)
+{
+    for (size_t i = 0; i < map->top.count; i++)
+        if (!op_none(&map->top.items[i].segment->chunk))
+            return true;
+    return extent_map_has_pages(map);
+}
+
+/* A reader of the path API cannot continue with another version (vfs/vfs_read.c). */
+void content_announce(struct content *content)
+{
+    const struct fs *fs = content->fs;
+    const struct image *image = &content->base.image;
+    bool needs_all = fs->config.guest && content->writers == 0;
+    if (fs->face.announcer == NULL || !content->base.reference || !has_pieces(&image->extents))
+        announcement_end(&content->announcement);
+    else
+        announce(fs->face.announcer, &content->announcement, &content->file,
+                 needs_all ? OPEN_EVERY_VERSION : content_version_of(&image->attributes));
 }
 
 void content_note_read(struct content *content)

@@ -11,6 +11,7 @@
 #include "fs/core/chunks/segments.h"
 #include "fs/core/content/log.h"
 #include "fs/core/identity/identity.h"
+#include "fs/core/open/announcer.h"
 
 /* A version of a file as the store has it. */
 struct published {
@@ -81,6 +82,8 @@ struct content {
     uint64_t known_ns;         /* a read that started before this has no newer version */
     uint64_t put_ns;           /* a read that started before this may predate our last put */
     struct published base;
+    struct announcement announcement; /* keeps the chunks of the base */
+    bool has_logged_freed;            /* see content/renew.c */
 
     /* Local changes. */
     struct image view; /* the base with the log applied */
@@ -140,6 +143,8 @@ void content_unref(struct content *content);
 /* Adds `writers` and `readers` (+1, 0 or -1) to the counts of handles that write and read the
  * file. */
 void content_count_handles(struct content *content, int writers, int readers);
+/* Updates the announcement of the file. Call it whenever the base has changed. */
+void content_announce(struct content *content);
 void content_note_read(struct content *content);
 /* Returns true if the fields of the content are consistent with each other. */
 bool content_invariant(const struct content *content);

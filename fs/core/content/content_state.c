@@ -93,5 +93,7 @@ void content_state(struct state_io *io, struct content *content)
                           content_is_at_rest(content) &&
                           (content->doomed_ns == 0 || !content->fs->config.past));
     state_end(io, group);
+    if (state_is_read(io))
+        content_announce(content);
     segment_table_free(&table);
 }

@@ -55,6 +55,7 @@ static void install_version(struct loading *loading)
     if (content->publication)
         content->publication->included = includes_frozen(content->publication);
     content_rebase(content);
+    content_announce(content);
     content_notify(content, CONTENT_LOADED);
 }
 

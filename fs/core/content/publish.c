@@ -260,6 +260,7 @@ static void take_over(struct publication *publication)
     /* Only now does the view stop using the replaced version (chunks/reclaim.c). */
     content->base.at_ns = max_u64(content->base.at_ns, publication->replaced_ns);
     content_rebase(content);
+    content_announce(content);
     content->known_ns = max_u64(content->known_ns, publication->from_ns);
     content->put_ns = fs_now_ns(content->fs);
 }

@@ -206,13 +206,18 @@ static bool replaced(struct publication *publication, const struct toystore_op *
 {
     struct content *content = publication->content;
     struct published *base = &content->base;
+    uint64_t bytes = base->image.extents.bytes + publication->written_bytes;
+    struct replaced_record record = {.old = *old,
+                                     .now = base->record_op,
+                                     .gone = &publication->garbage,
+                                     .map = &publication->target.extents,
+                                     .durable = publication->durable,
+                                     .content_version = content_version_of(&base->image.attributes),
+                                     .bytes =
+                                         bytes - min_u64(bytes, publication->target.extents.bytes),
+                                     .key = content->key};
     if (!sloppy)
-        reclaim_replaced(content->fs, &content->file,
-                         &(struct replaced_record){.old = *old,
-                                                   .now = base->record_op,
-                                                   .gone = &publication->garbage,
-                                                   .map = &publication->target.extents,
-                                                   .durable = publication->durable});
+        reclaim_replaced(content->fs, &content->file, &record);
     bool has_garbage = !sloppy && publication->garbage.count > 0;
     piece_list_free(&publication->garbage);
     publication->replaced_ns = fs_now_ns(content->fs);

@@ -1,5 +1,5 @@
 /* renew: continues with the newest version of a file when a chunk or page of the loaded one is
- * gone. A replaced version keeps them only for some seconds (chunks/reclaim.c). */
+ * gone. PROTOCOL 28 says for how long a replaced version keeps them. */
 #include "fs/core/content/content.h"
 #include "fs/core/entries/look.h"
 
@@ -15,8 +15,31 @@ struct renewal {
     void *arg;
 };
 
+static const char *why_freed(struct content *content)
+{
+    const struct announcement *announcement = &content->announcement;
+    struct toystore_op session = fs_session(content->fs);
+    if (!fs_allows(content->fs, PROTOCOL_OPEN_FILES))
+        return "open files keep their data only with protocol version 9; see toystore upgrade";
+    if (!session_equal(&announcement->session, &session))
+        return "the cluster had declared this process dead; open the file again";
+    return "the cluster did not learn in time that this version is open; open the file again";
+}
+
+/* A program that has the file mapped dies of SIGBUS, so only the log can tell the cause. */
+static void log_freed(struct content *content)
+{
+    if (content->has_logged_freed || content->announcement.announcer == NULL)
+        return;
+    content->has_logged_freed = true;
+    fs_log(content->fs, 1, "%.*s: cannot read the open file, which was deleted and freed: %s",
+           (int)content->key.size, (const char *)content->key.data, why_freed(content));
+}
+
 static void renewal_end(struct renewal *renewal, int error)
 {
+    if (error == -ESTALE)
+        log_freed(renewal->content);
     renewal->done(renewal->arg, error);
     content_unref(renewal->content);
     free(renewal);

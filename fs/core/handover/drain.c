@@ -153,6 +153,8 @@ const char *fs_handover_unfinished(const struct fs *fs)
 {
     if (!locks_are_settled(fs))
         return "the update of lock records";
+    if (announcer_is_parking(fs->face.announcer))
+        return "the announcement of open files";
     if (fs->store.under_way != locks_watch_count(fs) || fs->store.pauses > 0 ||
         fs->chunks->burials > 0 || !list_empty(&fs->chunks->send_queue) ||
         !list_empty(&fs->decided))
@@ -181,6 +183,7 @@ const char *fs_handover_obstacle(struct fs *fs)
 
 bool fs_handover_park_locks(struct fs *fs, struct toystore_op placeholder)
 {
+    announcer_park(fs->face.announcer, placeholder);
     locks_set_mode(fs, LOCKS_PARKED, placeholder);
     return locks_are_held(fs);
 }
@@ -209,6 +212,7 @@ void fs_handover_release_leftovers(struct fs *fs)
 void fs_handover_resume(struct fs *fs)
 {
     leftovers_join(fs); /* a new worker has open files before its first request */
+    announcer_resume(fs->face.announcer);
     reclaim_hold(fs, false);
     locks_set_mode(fs, LOCKS_SERVING, (struct toystore_op){0});
 }

@@ -306,6 +306,7 @@ void fs_handover_state(struct state_io *io, struct fs *fs)
     reclaim_state(io, fs);
     unsynced_state(io, fs);
     dir_times_state(io, fs);
+    announcer_state(io, fs->face.announcer);
     state_end(io, group);
     if (state_is_read(io))
         release_restored(fs);

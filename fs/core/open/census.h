@@ -31,9 +31,9 @@ struct census_wait {
     void (*done)(struct census_wait *wait, int error);
 };
 
-struct open_census *census_new(const struct store_face *face);
+struct open_census *open_census_new(const struct store_face *face);
 /* Call this when the store answers no more requests. Accepts NULL. */
-void census_free(struct open_census *census);
+void open_census_free(struct open_census *census);
 
 /* Starts a read that covers the garbage made up to the monotonic time `made_ns`; 0 needs no grace
  * period. Calls wait->done once from the event loop, unless census_cancel() comes first. */

@@ -2,6 +2,7 @@
 
 #include "node_degraded.h"
 #include "node_leftovers.h"
+#include "node_thread.h"
 #include "node_transfers.h"
 
 #include <errno.h>
@@ -79,5 +80,7 @@ struct store_face backend_node(struct toystore **node)
                                .majority = backend_majority,
                                .degraded = backend_degraded,
                                .transfers = backend_transfers,
-                               .leftovers = *node ? node_leftovers(*node) : NULL};
+                               .leftovers = *node ? node_leftovers(*node) : NULL,
+                               .announcer = *node ? (*node)->announcer : NULL,
+                               .census = *node ? (*node)->census : NULL};
 }

@@ -9,8 +9,10 @@
 
 #include <toystore/toystore.h>
 
+struct announcer;
 struct fs_memory;
 struct leftovers;
+struct open_census;
 struct transfer_queues;
 
 struct store_face {
@@ -35,6 +37,10 @@ struct store_face {
     struct fs_memory *memory;
     /* The unfinished cleanups of the process; NULL: a cleanup that fails is left to a repair. */
     struct leftovers *leftovers;
+    /* Shared by the process (PROTOCOL 28). Only a member has an announcer. Without a census,
+     * garbage is deleted whatever other processes have open. */
+    struct announcer *announcer;
+    struct open_census *census;
 };
 
 #endif
