@@ -148,5 +148,7 @@ struct store_face vfs_store_face(struct vfs *vfs)
                                .degraded = inner(vfs)->degraded ? face_degraded : NULL,
                                .transfers = inner(vfs)->transfers ? face_transfers : NULL,
                                .memory = inner(vfs)->memory,
-                               .leftovers = inner(vfs)->leftovers};
+                               .leftovers = inner(vfs)->leftovers,
+                               .announcer = inner(vfs)->announcer,
+                               .census = inner(vfs)->census};
 }

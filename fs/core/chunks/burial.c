@@ -14,6 +14,7 @@
  * another mount would win every time.
  *
  * A cleanup that fails leaves its names in the notes of the process (store/leftovers.h). */
+#include "fs/core/chunks/last_version.h"
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
@@ -409,8 +410,10 @@ static void release_pieces(const struct unlink *op, const struct toystore_result
     bool is_deleted = result->status == TOYSTORE_OK && !result->sloppy;
     if (!fs_delegates(op->fs)) /* a delegation may never publish the tombstone */
         replaced.tombstone = result->op;
-    if (is_deleted)
+    if (is_deleted) {
         reclaim_replaced(op->fs, &op->version.file, &replaced);
+        last_version_save(op->fs, &op->version);
+    }
     for (size_t i = 0; !is_deleted && i < op->pieces.count; i++)
         leftovers_note_piece(op->fs, &op->version.file, op->pieces.items[i]);
 }

@@ -10,6 +10,7 @@ fs_names += [
   'core/chunks/file_record.c',
   'core/chunks/firm.c',
   'core/chunks/held_pieces.c',
+  'core/chunks/last_version.c',
   'core/chunks/leaf_edits.c',
   'core/chunks/link_buckets.c',
   'core/chunks/link_count.c',

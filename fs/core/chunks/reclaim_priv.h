@@ -66,9 +66,10 @@ struct remains {
     uint64_t due_ns;
     enum { READERS_UNKNOWN, READERS_NONE, READERS_SOME } readers; /* by the census */
     struct replaced_versions versions;
-    uint64_t bytes;   /* as in struct replaced_record */
-    struct blob *key; /* likewise; may be NULL */
-    waitq_fn *done;   /* of reclaim_collect(), or NULL */
+    uint64_t bytes;     /* as in struct replaced_record */
+    struct blob *key;   /* likewise; may be NULL */
+    uint64_t unused_us; /* the stamp of the version that was last read; 0: unknown */
+    waitq_fn *done;     /* of reclaim_collect(), or NULL */
     void *done_arg;
     struct extent_map needed; /* of the replacing version, which may not be durable yet */
     struct list garbage;

@@ -6,6 +6,8 @@
 #include "fs/core/chunks/reclaim_priv.h"
 #include "fs/core/chunks/record_pieces.h"
 
+#include "rules/result_stamp.h"
+
 #include <stdlib.h>
 
 /* Adds `more`, 1 or -1, to the counts of reads and deletes in flight in `remains` and the mount. */
@@ -163,6 +165,7 @@ static void now_durable(struct remains *remains)
         if (!earlier->durable && earlier->own && remains->own &&
             op_equal(&earlier->record, &remains->record)) {
             earlier->synced = earlier->durable = true;
+            earlier->unused_us = remains->unused_us;
             remains_schedule(earlier);
         }
     }
@@ -203,6 +206,7 @@ static void reclaim_looked(void *arg, const struct toystore_result *result)
     bool answered = result->status == TOYSTORE_NOT_FOUND || (shown && result->version_count == 1);
     struct toystore_op op = shown ? shown->op : (struct toystore_op){0};
     count_requests(remains, -1);
+    remains->unused_us = result_stamp(result);
     bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
     if (!answered || result->sloppy) {
         remains_fail(remains);
@@ -246,6 +250,8 @@ static void deleted(void *arg, const struct toystore_result *result)
     reclaim_run(remains->fs);
 }
 
+/* The deletion is dated from the version that does without the piece. A snapshot since then does
+ * not retain it, however long an open file has kept it. */
 void reclaim_delete_one(struct remains *remains)
 {
     struct piece *piece = container_of(remains->garbage.next, struct piece, link);
@@ -254,6 +260,7 @@ void reclaim_delete_one(struct remains *remains)
     piece_key(&key, piece);
     struct toystore_request request = {.type = TOYSTORE_STORE,
                                        .key = bytes_of(file_key_slice(&key)),
+                                       .after = remains->unused_us,
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true,
                                        .kind = TOYSTORE_INTERNAL};

@@ -105,17 +105,22 @@ static bool has_pieces(const struct extent_map *map)
     return extent_map_has_pages(map);
 }
 
-/* A reader of the path API cannot continue with another version (vfs/vfs_read.c). */
 void content_announce(struct content *content)
 {
     const struct fs *fs = content->fs;
     const struct image *image = &content->base.image;
-    bool needs_all = fs->config.guest && content->writers == 0;
+    bool needs_all = fs->config.fixes_versions && content->writers == 0;
     if (fs->face.announcer == NULL || !content->base.reference || !has_pieces(&image->extents))
         announcement_end(&content->announcement);
     else
         announce(fs->face.announcer, &content->announcement, &content->file,
                  needs_all ? OPEN_EVERY_VERSION : content_version_of(&image->attributes));
+}
+
+bool content_may_find_last_version(const struct content *content)
+{
+    return content->announcement.list != NULL && !content->fs->config.fixes_versions &&
+           !content_nameless(content);
 }
 
 void content_note_read(struct content *content)

@@ -145,6 +145,8 @@ void content_unref(struct content *content);
 void content_count_handles(struct content *content, int writers, int readers);
 /* Updates the announcement of the file. Call it whenever the base has changed. */
 void content_announce(struct content *content);
+/* Returns true if the file's deleter may have left its last version (chunks/last_version.h). */
+bool content_may_find_last_version(const struct content *content);
 void content_note_read(struct content *content);
 /* Returns true if the fields of the content are consistent with each other. */
 bool content_invariant(const struct content *content);

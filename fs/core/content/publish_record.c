@@ -10,6 +10,7 @@
  * keeps it, and the other gets a new FILEID. A rename that is still running looks the same, but
  * its mount would lose the open file under a new FILEID. So a record counts as another file's only
  * if it can take effect there. */
+#include "fs/core/chunks/last_version.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/file_id.h"
 #include "fs/core/content/publish.h"
@@ -162,6 +163,19 @@ static void rival_of_name(struct publication *publication, const struct toystore
     content_load_record(content, version, publish_on_loaded, publication);
 }
 
+/* The view of a deleted file is all that its handles get, so it must be based on the last version.
+ */
+static void rival_on_last_version(void *arg, const struct toystore_version *record)
+{
+    struct publication *publication = arg;
+    struct content *content = publication->content;
+    if (record != NULL && !op_equal(&record->op, &content->base.record_op) &&
+        !content_nameless(content))
+        content_load_record(content, record, publish_on_loaded, publication);
+    else
+        publish_next(publication, PUBLISH_CONFLICT);
+}
+
 static void got_rival(void *arg, const struct toystore_result *result)
 {
     struct publication *publication = arg;
@@ -174,6 +188,9 @@ static void got_rival(void *arg, const struct toystore_result *result)
                                             op_equal(&result->versions[0].op, &base->record_op)))) {
         publication->why = "a page of its extents is lost; see toystore check";
         publish_end(publication, -EIO);
+    } else if (none && base->reference && content_may_find_last_version(publication->content)) {
+        last_version_fetch(publication->fs, &publication->content->file, rival_on_last_version,
+                           publication);
     } else if (none &&
                base->reference) { /* its last name is gone, or a raw put has made it small */
         publish_next(publication, PUBLISH_CONFLICT);

@@ -1,11 +1,16 @@
 /* renew: continues with the newest version of a file when a chunk or page of the loaded one is
  * gone. PROTOCOL 28 says for how long a replaced version keeps them. */
+#include "fs/core/chunks/last_version.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/look.h"
 
 #include <stdlib.h>
 
-enum { RENEWALS_MAX = 10 };
+enum {
+    RENEWALS_MAX = 10,
+    LAST_VERSION_PAUSE_MS = 500, /* the deleter stores it just after the deletion */
+    LAST_VERSION_PAUSES = 6
+};
 
 struct renewal {
     struct content *content;   /* a reference */
@@ -13,6 +18,7 @@ struct renewal {
     struct content_access *access;
     waitq_fn *done;
     void *arg;
+    unsigned pauses;
 };
 
 static const char *why_freed(struct content *content)
@@ -62,6 +68,28 @@ static bool waits_for_publication(struct renewal *renewal)
     return true;
 }
 
+static void renewal_on_pause_ended(void *arg)
+{
+    read_record(arg, 0);
+}
+
+static void renewal_on_last_version(void *arg, const struct toystore_version *record)
+{
+    struct renewal *renewal = arg;
+    struct content *content = renewal->content;
+    if (waits_for_publication(renewal))
+        return;
+    if (!op_equal(&content->base.record_op, &renewal->record))
+        renewal_end(renewal, 0); /* another call has renewed it */
+    else if (record != NULL && !op_equal(&record->op, &renewal->record))
+        content_load_record(content, record, renewal_on_loaded, renewal);
+    else if (record == NULL && !content->has_logged_freed &&
+             renewal->pauses++ < LAST_VERSION_PAUSES)
+        fs_pause(content->fs, LAST_VERSION_PAUSE_MS, renewal_on_pause_ended, renewal);
+    else
+        renewal_end(renewal, -ESTALE);
+}
+
 /* Reloads a file whose record is gone from its directory entry: a put may have made it inline. */
 static void renewal_on_entry_read(void *arg, int error, const struct seen *seen)
 {
@@ -70,8 +98,13 @@ static void renewal_on_entry_read(void *arg, int error, const struct seen *seen)
         return;
     if (error == 0 && op_equal(&seen->file, &renewal->content->base.file))
         content_load(renewal->content, seen, renewal_on_loaded, renewal);
+    else if (error < 0 && error != -ENOENT)
+        renewal_end(renewal, error);
+    else if (content_may_find_last_version(renewal->content))
+        last_version_fetch(renewal->content->fs, &renewal->content->file, renewal_on_last_version,
+                           renewal);
     else
-        renewal_end(renewal, error == 0 || error == -ENOENT ? -ESTALE : error);
+        renewal_end(renewal, -ESTALE);
 }
 
 static void renewal_on_record_read(void *arg, const struct toystore_result *result)
@@ -113,7 +146,7 @@ static void renew_if_stale(void *arg, int error)
 static struct renewal *renewal_new(struct content *content, struct content_access *access,
                                    struct toystore_op record, waitq_fn *done, void *arg)
 {
-    struct renewal renewal = {content_ref(content), record, access, done, arg};
+    struct renewal renewal = {content_ref(content), record, access, done, arg, 0};
     return base_copy(&renewal, sizeof renewal);
 }
 

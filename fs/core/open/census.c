@@ -10,7 +10,7 @@
 
 #define MS UINT64_C(1000000)
 
-enum { READS_AT_ONCE = 16 };
+enum { READS_AT_ONCE = 16, RECENT_MS = CENSUS_READ_AFTER_MS + 1000 };
 
 struct census_lists {
     struct census_list *items; /* sorted by id */
@@ -27,12 +27,14 @@ struct open_census {
     uint64_t ripe_ns;   /* the grace period of all garbage made up to this time has passed */
 
     struct list_reader reader;
+    uint64_t listing_ns;       /* when this round's listing began */
     struct census_lists found; /* by this round */
     size_t next, reading;      /* the first of them that has not been looked at; gets in flight */
     int error;
 
     struct census_lists last;
     bool is_complete;    /* `last` is */
+    uint64_t listed_ns;  /* its `listing_ns` */
     uint64_t covered_ns; /* `ripe_ns` when `last` was listed */
 };
 
@@ -175,6 +177,7 @@ static void read_lists(struct open_census *census)
     census->found = (struct census_lists){0};
     census->is_complete = census->error == 0;
     census->covered_ns = census->ripe_ns;
+    census->listed_ns = census->listing_ns;
     round_end(census, census->error);
 }
 
@@ -199,6 +202,7 @@ static void reader_on_done(struct list_reader *reader, int error)
 static void start_listing(struct open_census *census)
 {
     serve_up_to(census, census->ripe_ns);
+    census->listing_ns = now_ns(census);
     census->reader = (struct list_reader){.face = &census->face,
                                           .prefix = KEY_OPEN_LISTS,
                                           .on_list = reader_on_list,
@@ -302,14 +306,19 @@ bool census_covers(const struct open_census *census, uint64_t made_ns)
     return census->is_complete && made_ns <= census->covered_ns;
 }
 
+bool census_is_recent(const struct open_census *census)
+{
+    return census->is_complete && now_ns(census) - census->listed_ns < RECENT_MS * MS;
+}
+
 const struct census_list *census_lists(const struct open_census *census, size_t *ret_count)
 {
     *ret_count = census->last.count;
     return census->last.items;
 }
 
-bool census_list_keeps(const struct census_list *list, const struct op_id *file,
-                       struct replaced_versions replaced)
+/* Returns the index of the list's first entry of `file`, or of the first one after it. */
+static size_t find_file(const struct census_list *list, const struct op_id *file)
 {
     size_t low = 0, high = list->count;
     while (low < high) {
@@ -319,9 +328,32 @@ bool census_list_keeps(const struct census_list *list, const struct op_id *file,
         else
             high = middle;
     }
-    for (; low < list->count && op_id_equal(&list->items[low].file, file); low++)
-        if (open_item_keeps(list->items[low].version, replaced))
+    return low;
+}
+
+static bool has_file_at(const struct census_list *list, size_t index, const struct op_id *file)
+{
+    return index < list->count && op_id_equal(&list->items[index].file, file);
+}
+
+bool census_list_keeps(const struct census_list *list, const struct op_id *file,
+                       struct replaced_versions replaced)
+{
+    for (size_t i = find_file(list, file); has_file_at(list, i, file); i++)
+        if (open_item_keeps(list->items[i].version, replaced))
             return true;
+    return false;
+}
+
+bool census_has_other_version(const struct open_census *census, const struct op_id *file,
+                              uint32_t version)
+{
+    for (size_t i = 0; i < census->last.count; i++) {
+        const struct census_list *list = &census->last.items[i];
+        for (size_t j = find_file(list, file); has_file_at(list, j, file); j++)
+            if (list->items[j].version != version && list->items[j].version != OPEN_EVERY_VERSION)
+                return true;
+    }
     return false;
 }
 

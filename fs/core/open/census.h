@@ -49,6 +49,8 @@ static inline void census_cancel(struct census_wait *wait)
 
 /* Returns true if the last read was complete, and can judge garbage that was made at `made_ns`. */
 bool census_covers(const struct open_census *census, uint64_t made_ns);
+/* Returns true if the last read was complete, and began a few seconds ago at most. */
+bool census_is_recent(const struct open_census *census);
 /* The lists of the last read. They stay valid until the event loop runs again. */
 const struct census_list *census_lists(const struct open_census *census, size_t *ret_count);
 /* Returns true if an entry of `list` keeps the garbage of these versions of the file. */
@@ -57,5 +59,8 @@ bool census_list_keeps(const struct census_list *list, const struct op_id *file,
 /* The same for any list. */
 bool census_keeps(const struct open_census *census, const struct op_id *file,
                   struct replaced_versions replaced);
+/* Returns true if a mount has announced the file without this content version. */
+bool census_has_other_version(const struct open_census *census, const struct op_id *file,
+                              uint32_t version);
 
 #endif

@@ -29,6 +29,7 @@ struct stored_list {
     struct op_id id;
     uint64_t found_ns;  /* its garbage is older */
     uint64_t listing;   /* the last one that has shown it */
+    bool predates_work; /* it was there when this node took over, and has not been read since */
     uint64_t idle_tick; /* no pass starts before this tick */
     enum { LIST_UNREAD, LIST_QUEUED, LIST_IN_PASS, LIST_KEPT } state;
     struct list link; /* in `queue` or `passes` */
@@ -103,6 +104,7 @@ static void pass_on_done(struct garbage_pass *pass, int error)
     struct garbage_collector *collector = list->collector;
     list_remove(&list->link);
     list->state = error == 0 ? LIST_KEPT : LIST_UNREAD;
+    list->predates_work = list->predates_work && error < 0;
     list->idle_tick = error == 0 ? 0 : collector->tick + SESSION_TICKS;
     if (error == 0 && pass->kept_count == 0)
         list_free(list);
@@ -251,8 +253,10 @@ static void reader_on_list(struct list_reader *reader, struct op_id id, struct t
     (void)version; /* a list only ever loses items */
     if (list == NULL) {
         list = base_alloc(sizeof *list);
-        *list = (struct stored_list){
-            .collector = collector, .id = id, .found_ns = fs_clock_ns(collector->fs)};
+        *list = (struct stored_list){.collector = collector,
+                                     .id = id,
+                                     .found_ns = fs_clock_ns(collector->fs),
+                                     .predates_work = collector->complete_listing == 0};
         list->pass = (struct garbage_pass){
             .fs = collector->fs, .census = collector->face.census, .id = id, .done = pass_on_done};
         map_put(&collector->lists, id_text(text, &id), list);
@@ -354,8 +358,11 @@ bool garbage_collector_kept_bytes(const struct garbage_collector *collector, uin
     *ret = 0;
     if (collector == NULL || collector->complete_listing == 0)
         return false;
-    MAP_VALUES (const struct stored_list, list, &collector->lists)
+    MAP_VALUES (const struct stored_list, list, &collector->lists) {
+        if (list->predates_work)
+            return false;
         for (size_t i = 0; i < list->pass.kept_count; i++)
             *ret += list->pass.kept[i].bytes;
+    }
     return true;
 }

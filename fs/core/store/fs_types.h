@@ -83,11 +83,12 @@ struct fs_config {
                        void *done_arg);
     bool past; /* a read-only view of a snapshot */
     enum fs_quotas quotas;
-    bool locks;        /* support cluster-wide locks; otherwise locks are refused */
-    bool guest;        /* shares its session with file systems that do not know its open files */
-    bool exports;      /* NFS export: node ids persist, and resolve the kernel's file handles */
-    bool delegates;    /* the node may hold delegations of new directories (PROTOCOL 17) */
-    bool ends_session; /* end the session at unmount, so the nodes clean up; see fs_drain() */
+    bool locks;          /* support cluster-wide locks; otherwise locks are refused */
+    bool guest;          /* shares its session with file systems that do not know its open files */
+    bool fixes_versions; /* a reader cannot continue with another version of its file */
+    bool exports;        /* NFS export: node ids persist, and resolve the kernel's file handles */
+    bool delegates;      /* the node may hold delegations of new directories (PROTOCOL 17) */
+    bool ends_session;   /* end the session at unmount, so the nodes clean up; see fs_drain() */
     /* Returns a thread's process, or 0 if the thread has ended. NULL: each thread is a process. */
     uint32_t (*process_of)(uint32_t thread);
     /* Both or neither; NULL: processes do not inherit open files. The parent is 0 if unknown. */

@@ -5,6 +5,7 @@
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
 #include "core/coord/coord_own.h"
 #include "core/lease/dir_cache.h"
+#include "rules/result_stamp.h"
 #include "rules/put_flags.h"
 #include "rules/shown_sibling.h"
 
@@ -83,7 +84,7 @@ static void remember(struct core *core, const struct coord_get *get)
         return;
     unsigned first = (unsigned)__builtin_ctz(get->granted & tally_same(tally));
     key_cache_insert(core, get->call.key, &get->lease, tally->votes[first].bytes,
-                tally->votes[first].frame);
+                     tally->votes[first].frame);
 }
 
 static bool has_sought(const struct coord_get *get)
@@ -106,8 +107,13 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     if (tally->base.has_register)
         result.op = op_to_public(tally->base.reg.version.op);
     result.status = result.version_count > 0 ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
-    if (result.version_count == 0 && (get->wants_tombstone || tally->base.reg.version.extra.size > 0))
+    if (result.version_count == 0 &&
+        (get->wants_tombstone || tally->base.reg.version.extra.size > 0))
         result_tombstone(&tally->arena, &tally->base, &result);
+    if (tally->base.has_register && tally->base.sloppy_count == 0 &&
+        get->call.op.state != GET_KNOWN && key_has_prefix(get->call.key, KEY_FILES) &&
+        protocol_allows(core, PROTOCOL_OPEN_FILES))
+        result_set_stamp(&result, tally->base.reg.since_us);
     result.more = get->reports_lease ? has_lease(get) : has_sought(get);
     quorum_answer(core, &get->call, &result);
     if (!sloppy) {
@@ -234,7 +240,8 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
                      const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_get *get = quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
+    struct coord_get *get =
+        quorum_on_reply(core, &core->coord->gets, handle, index, answer, &reply);
     if (!get)
         return;
     struct tally *tally = &get->call.tally;
@@ -256,8 +263,8 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
 void get_question(struct coord_get *get, rpc_done_fn *answered)
 {
     quorum_begin_request(&get->call, METHOD_GET,
-                    RPC_PARAMS(get_request, {.view = get->call.view, .key = get->call.key}),
-                    answered);
+                         RPC_PARAMS(get_request, {.view = get->call.view, .key = get->call.key}),
+                         answered);
 }
 
 /* The same, by who wants to answer it from memory afterwards. */
@@ -308,7 +315,8 @@ static void hedge(struct core *core, struct timer *timer)
 static void set_hedge(struct core *core, struct coord_get *get)
 {
     timer_set_after_ms(core, &get->call.timer,
-                       max_size(2 * quorum_expected_latency_ms(core, &get->call), HEDGE_MS_MIN), hedge);
+                       max_size(2 * quorum_expected_latency_ms(core, &get->call), HEDGE_MS_MIN),
+                       hedge);
 }
 
 static void get_ask(struct core *core, struct operation *operation)
@@ -380,7 +388,9 @@ static bool listed(const struct core *core, const struct coord_get *get, struct 
  * wait for that. */
 static const struct key_cache_put *touched(const struct core *core, const struct coord_get *get)
 {
-    return get->brief && !own_has(core, get->call.key) ? key_cache_pending_touch(core, get->call.key) : NULL;
+    return get->brief && !own_has(core, get->call.key)
+               ? key_cache_pending_touch(core, get->call.key)
+               : NULL;
 }
 
 static bool certain(const struct core *core, const struct coord_get *get)
@@ -388,7 +398,8 @@ static bool certain(const struct core *core, const struct coord_get *get)
     struct slice key = get->call.key;
     struct listing listing;
     return get->call.r == 0 && !get->wants_tombstone &&
-           (key_cache_contains(core, key) || (dir_cache_is_absent(core, key) && !own_has(core, key)) ||
+           (key_cache_contains(core, key) ||
+            (dir_cache_is_absent(core, key) && !own_has(core, key)) ||
             listed(core, get, &listing) || touched(core, get));
 }
 
@@ -438,7 +449,8 @@ static void answer_known(struct core *core, struct timer *timer)
     if (!certain(core, get)) {
         get_move(core, get, GET_ASK);
     } else if (touch
-                   ? !touch->held && dir_cache_put_previous(core, touch->listing, get->call.key, &listing)
+                   ? !touch->held &&
+                         dir_cache_put_previous(core, touch->listing, get->call.key, &listing)
                    : !key_cache_get(core, get->call.key, &record) && listed(core, get, &listing)) {
         answer_listed(core, get, &listing);
     } else if ((record.size == 0 || record_decode(&tally->arena, record, &tally->base) == 0) &&

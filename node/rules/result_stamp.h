@@ -1,0 +1,21 @@
+/* result_stamp: the stamp (PROTOCOL 12) of the file record or tombstone that a get has found.
+ *
+ * The public result cannot grow, so the stamp uses a member that only TOYSTORE_ROOM documents. It
+ * reaches only the embedding process. */
+#ifndef TOYSTORE_RULES_RESULT_STAMP_H
+#define TOYSTORE_RULES_RESULT_STAMP_H
+
+#include <toystore/toystore.h>
+
+static inline void result_set_stamp(struct toystore_result *result, uint64_t stamp_us)
+{
+    result->room_size = stamp_us;
+}
+
+/* Returns 0 if the stamp is unknown. */
+static inline uint64_t result_stamp(const struct toystore_result *result)
+{
+    return result->room_size;
+}
+
+#endif
