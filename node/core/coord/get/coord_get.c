@@ -5,8 +5,9 @@
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
 #include "core/coord/coord_own.h"
 #include "core/lease/dir_cache.h"
-#include "rules/result_stamp.h"
+#include "core/members/protocol.h"
 #include "rules/put_flags.h"
+#include "rules/result_stamp.h"
 #include "rules/shown_sibling.h"
 
 #define STATE(name) GET_##name
