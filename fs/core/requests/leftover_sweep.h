@@ -27,7 +27,7 @@ void leftover_sweep_halt(struct leftover_sweep *sweep);
 
 /* ---- the end of the process ---- */
 
-/* Sets shutdown mode, in which garbage is deleted without a grace period for readers. */
+/* Sets shutdown mode, in which no garbage waits in this process for its grace period. */
 void leftover_sweep_hurry(struct leftover_sweep *sweep, bool is_hurried);
 
 enum sweep_progress {

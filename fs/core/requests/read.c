@@ -1,8 +1,7 @@
 /* read: replies to READ with the pieces of a range, from memory or fetched from the store.
  *
- * One READ shows one version. A replaced version keeps its chunks for some seconds
- * (chunks/reclaim.c). A read that finds a chunk gone continues with the newest version of the file,
- * or fails with ESTALE if the file no longer exists. */
+ * One READ shows one version. A read that finds a chunk gone continues with the newest version of
+ * the file, or fails with ESTALE (content/renew.c). */
 #include "fs/core/chunks/held_pieces.h"
 #include "fs/core/inodes/compat.h"
 #include "fs/core/requests/requests.h"

@@ -93,7 +93,7 @@ void leftovers_end_name(struct fs *fs, const struct toystore_op *file, struct sl
 void leftovers_note_piece(struct fs *fs, const struct toystore_op *file,
                           struct leftover_piece piece);
 void leftovers_note_session(struct fs *fs);
-/* Returns true if the process is exiting, so that unused chunks are deleted without a grace period.
+/* Returns true if the process is exiting, so that no garbage waits in it for its grace period.
  * Always false for a mount's own file system, which uses fs_drain(). */
 bool leftovers_are_hurried(const struct fs *fs);
 
