@@ -223,15 +223,15 @@ static bool replaced(struct publication *publication, const struct toystore_op *
 {
     struct content *content = publication->content;
     struct published *base = &content->base;
-    uint64_t bytes = base->image.extents.bytes + publication->written_bytes;
+    uint64_t bytes = base->image.extents.bytes, now = publication->target.extents.bytes;
+    uint64_t reused = content->replacing ? 0 : now - min_u64(now, publication->written_bytes);
     struct replaced_record record = {.old = *old,
                                      .now = base->record_op,
                                      .gone = &publication->garbage,
                                      .map = &publication->target.extents,
                                      .durable = publication->durable,
                                      .content_version = content_version_of(&base->image.attributes),
-                                     .bytes =
-                                         bytes - min_u64(bytes, publication->target.extents.bytes),
+                                     .bytes = bytes - min_u64(bytes, reused),
                                      .key = content->key};
     if (!sloppy)
         reclaim_replaced(content->fs, &content->file, &record);

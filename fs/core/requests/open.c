@@ -298,8 +298,12 @@ static void open_looked(void *arg, int error, const struct seen *seen)
         inode_revalidate_attr(inode, 0, emptied, opening);
         return;
     }
-    bool removed_here = inode->content && inode->content->loaded && inode->content->removed;
-    if (removed_here && (error == -ENOENT || error == -ESTALE)) {
+    /* If another mount has removed it, only a retry without a lookup proves that no path was used.
+     */
+    bool has_no_path = opening->is_retry && !opening->last_try && !is_to_change(opening);
+    bool reopens =
+        inode->content && inode->content->loaded && (inode->content->removed || has_no_path);
+    if (reopens && (error == -ENOENT || error == -ESTALE)) {
         opening->content = content_ref(inode->content); /* by /proc/PID/fd */
         open_loaded(opening, 0);
         return;

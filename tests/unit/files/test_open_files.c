@@ -154,6 +154,23 @@ static void a_deleted_file_stays_until_its_close(void **state)
     close_and_expect_chunks(handle, 0);
 }
 
+static void a_deleted_file_can_be_opened_through_proc(void **state)
+{
+    (void)state;
+    uint64_t handle = open_file(holder.fs, "f", O_RDONLY), inode = lookup(holder.fs, "f");
+    remove_file("f");
+    pass_ms(FREED_MS);
+    fs_open(holder.fs, inode, O_RDONLY, user, keep, NULL);
+    assert_int_equal(ended(), -ESTALE); /* an open by path would now find no file */
+    fs_open(holder.fs, inode, O_RDONLY, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t second = last.answer.handle;
+    release(holder.fs, handle);
+    pass_ms(LONG_MS);
+    assert_int_equal(read_at(second, 0, old_data), 0);
+    close_and_expect_chunks(second, 0);
+}
+
 static void a_process_that_ends_does_not_shorten_the_grace_period(void **state)
 {
     (void)state;
@@ -409,6 +426,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, finish)
     const struct CMUnitTest tests[] = {
         TEST(a_deleted_file_stays_until_its_close),
+        TEST(a_deleted_file_can_be_opened_through_proc),
         TEST(a_process_that_ends_does_not_shorten_the_grace_period),
         TEST(a_mount_keeps_one_replaced_version),
         TEST(a_download_keeps_its_version_through_changes_in_place),
