@@ -193,11 +193,9 @@ void audit_handle_roots(struct core *core, const struct rpc_request *request)
     }
     if (!audit_admit(core, request, &in.view))
         return;
-    struct history_call *call = history_call_new(core, NULL, 0);
-    if (call == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+    struct history_call *call = history_call_accept(core, request);
+    if (call == NULL)
         return;
-    }
     uint32_t count = view_ring_size(core);
     uint8_t *says = arena_alloc(&call->arena, count);
     memset(says, AUDIT_PEER_UNFIT, count);
@@ -205,7 +203,6 @@ void audit_handle_roots(struct core *core, const struct rpc_request *request)
     for (uint32_t i = 0; i < in.items.count && roots_item_read(&items, &item); i++)
         if (item.partition < count)
             says[item.partition] = (uint8_t)standing_of(core, &item);
-    call->origin = request->origin;
     call->request.value = slice_to_public(slice_of(says, count));
     struct batch batch = {.need = BATCH_ESSENTIAL}; /* the fence must outlive a restart */
     snapshot_clock_save(core, &batch);

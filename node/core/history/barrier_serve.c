@@ -83,12 +83,9 @@ void history_handle_barrier(struct core *core, const struct rpc_request *request
         rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "not ready for snapshots");
         return;
     }
-    struct history_call *call = history_call_new(core, NULL, 0);
-    if (call == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+    struct history_call *call = history_call_accept(core, request);
+    if (call == NULL)
         return;
-    }
-    call->origin = request->origin;
     if (in.step == BARRIER_RELEASE) {
         journal_release(core, (struct journal_mark){in.start, in.mark_ms});
         barrier_answer(core, call, TOYSTORE_OK, (struct obstacle){0});

@@ -45,12 +45,9 @@ void history_handle_publish(struct core *core, const struct rpc_request *request
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Publish");
         return;
     }
-    struct history_call *call = history_call_new(core, NULL, 0);
-    if (call == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+    struct history_call *call = history_call_accept(core, request);
+    if (call == NULL)
         return;
-    }
-    call->origin = request->origin;
     timer_set_after_ms(core, &call->timer, min_u64(in.wait_ms, SECOND_WAIT_MS), call_on_deadline);
     core_act(core, ACTION_PUBLISH)->resume = resume_to(call_on_published, call->handle, 0);
 }

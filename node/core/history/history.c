@@ -201,6 +201,16 @@ struct history_call *history_call_new(struct core *core, ask_done_fn *done, uint
     return call;
 }
 
+struct history_call *history_call_accept(struct core *core, const struct rpc_request *request)
+{
+    struct history_call *call = history_call_new(core, NULL, 0);
+    if (call != NULL)
+        call->origin = request->origin;
+    else
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+    return call;
+}
+
 struct history_call *history_call_find(struct core *core, uint64_t handle)
 {
     struct history_call *call = pool_get(&core->history->calls, handle);
@@ -263,12 +273,9 @@ static void list_on_settings(struct core *core, uint64_t handle, enum toystore_s
 
 void history_handle_report(struct core *core, const struct rpc_request *request)
 {
-    struct history_call *call = history_call_new(core, NULL, 0);
-    if (call == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+    struct history_call *call = history_call_accept(core, request);
+    if (call == NULL)
         return;
-    }
-    call->origin = request->origin;
     settings_refresh(core, list_on_settings, call->handle);
 }
 

@@ -151,6 +151,9 @@ struct history_call {
 /* Allocates the state of a client's request. If too many are in progress, returns NULL, and `done`,
  * unless it is NULL, gets BUSY. */
 struct history_call *history_call_new(struct core *core, ask_done_fn *done, uint64_t handle);
+/* Returns a new call that answers to the origin of `request`. If too many calls are in progress, it
+ * fails the request with BUSY, and returns NULL. */
+struct history_call *history_call_accept(struct core *core, const struct rpc_request *request);
 struct history_call *history_call_find(struct core *core, uint64_t handle);
 void history_call_free(struct core *core, struct history_call *call);
 /* Answers the call with `result` and frees it. The next two functions do the same with an error or

@@ -128,12 +128,9 @@ void history_handle_seal(struct core *core, const struct rpc_request *request)
               in.step == SEAL_CONFIRM ? confirm(core, in.at_us) : TOYSTORE_OK, 0);
         return;
     }
-    struct history_call *call = history_call_new(core, NULL, 0);
-    if (call == NULL) {
-        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+    struct history_call *call = history_call_accept(core, request);
+    if (call == NULL)
         return;
-    }
-    call->origin = request->origin;
     call->at_us = in.step == SEAL_FENCE_MINUTE ? in.at_us : 0;
     call->timer.handle = call->handle;
     call->wait_until_us = core->now_us + ADMISSION_WAIT_MS * 1000ULL;
