@@ -167,7 +167,7 @@ static const struct row *find_copied_file(struct exporter *exporter, const struc
     const struct row *file = row_cursor_seek(&exporter->files, path);
     free(path);
     return saved_key_current(saved) < saved->count && file != NULL && file->is_known &&
-                   file->is_copied && S_ISREG(file->known.mode)
+                   file->stamp_state == ROW_STAMP_COPIED && S_ISREG(file->known.mode)
                ? file
                : NULL;
 }

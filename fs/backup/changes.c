@@ -42,7 +42,7 @@ void changes_select_deleted(struct tree_scan *scan, enum changes_scope scope,
 
 static bool differs(const struct tree_scan *scan, const struct row *row)
 {
-    if (!row->is_known || row->is_outdated)
+    if (!row->is_known || row->stamp_state == ROW_STAMP_OUTDATED)
         return true;
     if (scan->detail != VFS_LIST_NAMES || row->is_directory)
         return !stamp_equal(&row->known, &row->seen);

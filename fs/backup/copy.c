@@ -418,8 +418,8 @@ static void copy_one(struct pass *pass, struct copy_entry *entry)
         row->mark = ROW_VANISHED;
     } else if (row->is_directory ? copy_directory(pass, entry) : copy_file(pass, entry)) {
         row->known = row->seen;
-        row->is_known = row->is_copied = true;
-        row->is_outdated = false;
+        row->is_known = true;
+        row->stamp_state = ROW_STAMP_COPIED;
         store_io_note_progress(pass->io);
         progress->files += !row->is_directory;
     }
@@ -428,7 +428,8 @@ static void copy_one(struct pass *pass, struct copy_entry *entry)
     progress->total_bytes += progress->done_bytes - earlier_bytes;
     progress_update(progress);
     /* Later scans have only names, and would not notice the change if the file came back. */
-    row->is_outdated |= row->mark == ROW_VANISHED && !row->is_directory && !row->is_copied;
+    if (row->mark == ROW_VANISHED && !row->is_directory && row->stamp_state != ROW_STAMP_COPIED)
+        row->stamp_state = ROW_STAMP_OUTDATED;
     copier->vanished += row->mark == ROW_VANISHED;
     row_table_store(pass->scan->rows, entry->position, row);
 }

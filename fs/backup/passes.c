@@ -118,7 +118,8 @@ static void note_archived(struct passes *passes, struct census *census)
         const struct row *row = at.row;
         if (row->mark == ROW_LOST)
             census_note_copied(census, row->seen.inode);
-        else if (row->is_known && !row->is_outdated && (row_is_present(row) || !row->is_bucket))
+        else if (row->is_known && row->stamp_state != ROW_STAMP_OUTDATED &&
+                 (row_is_present(row) || !row->is_bucket))
             census_note_copied(census, row->known.inode);
     }
 }

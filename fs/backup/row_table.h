@@ -17,14 +17,20 @@ enum row_mark {
     ROW_LOST,     /* unreadable because of an acknowledged loss */
 };
 
+/* How the stamp `known` of a row relates to the file. */
+enum row_stamp_state {
+    ROW_STAMP_INHERITED, /* it is from an earlier backup */
+    ROW_STAMP_OUTDATED,  /* the file differs from it, but had vanished when it was to be read */
+    ROW_STAMP_COPIED,    /* it belongs to a member of this archive */
+};
+
 struct row {
-    struct stamp known; /* in the index, if `is_known` */
-    struct stamp seen;  /* by the scan. With VFS_LIST_NAMES, only inode and kind of a file */
-    uint64_t handle;    /* if `is_directory`; see tree_scan_open() */
-    uint8_t mark;       /* enum row_mark */
+    struct stamp known;  /* in the index, if `is_known` */
+    struct stamp seen;   /* by the scan. With VFS_LIST_NAMES, only inode and kind of a file */
+    uint64_t handle;     /* if `is_directory`; see tree_scan_open() */
+    uint8_t mark;        /* enum row_mark */
+    uint8_t stamp_state; /* enum row_stamp_state */
     bool is_known;
-    bool is_copied;    /* `known` is the stamp of a member of this archive */
-    bool is_outdated;  /* the file differs from `known`, but had vanished when it was to be read */
     bool is_directory; /* that the scan has entered */
     bool is_bucket;    /* if the scan lacks the path: when it was last listed */
     bool is_candidate; /* for a decision that takes several passes, and false between these */

@@ -51,10 +51,7 @@ static struct row take_old_row(struct scanner *scanner)
     const struct row *old = scanner->old.row;
     struct row row = {0};
     if (old->is_known)
-        row = (struct row){.known = old->known,
-                           .is_known = true,
-                           .is_copied = old->is_copied,
-                           .is_outdated = old->is_outdated};
+        row = (struct row){.known = old->known, .is_known = true, .stamp_state = old->stamp_state};
     row_cursor_discard_passed(&scanner->old);
     return row;
 }
