@@ -31,10 +31,10 @@ static void draw(const struct progress *progress, const char *end)
             bar[i] = i + 1 <= filled ? '#' : '.';
         fprintf(stderr, "[%s] ", bar);
     }
-    bool has_bytes = has_bar || progress->bytes_only || progress->done_bytes > 0;
-    if (!progress->bytes_only)
+    bool has_bytes = has_bar || progress->unit == PROGRESS_BYTES || progress->done_bytes > 0;
+    if (progress->unit != PROGRESS_BYTES)
         fprintf(stderr, "%" PRIu64 " %s%s%s", progress->files,
-                progress->counts_names ? "name" : "file", progress->files == 1 ? "" : "s",
+                progress->unit == PROGRESS_NAMES ? "name" : "file", progress->files == 1 ? "" : "s",
                 has_bytes ? ", " : "");
     if (has_bytes)
         fputs(size_format(progress->done_bytes, done), stderr);

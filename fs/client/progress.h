@@ -4,13 +4,18 @@
 
 #include "base/base.h"
 
+enum progress_unit {
+    PROGRESS_FILES,
+    PROGRESS_NAMES, /* `files` includes directories */
+    PROGRESS_BYTES  /* `files` is not shown */
+};
+
 struct progress {
     const char *verb;
     uint64_t done_bytes, files;
     uint64_t total_bytes; /* 0: unknown, so there is no bar */
-    bool bytes_only;      /* `files` is not shown */
-    bool counts_names;    /* `files` includes directories */
-    uint64_t drawn_ms;    /* 0: nothing is drawn */
+    enum progress_unit unit;
+    uint64_t drawn_ms; /* 0: nothing is drawn */
 };
 
 bool progress_is_shown(void);

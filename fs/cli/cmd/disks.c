@@ -277,7 +277,7 @@ static int judge_drain(const struct disks_report *report, const char *path,
 
 static int follow_drain(struct remote *remote, const struct member_info *member, const char *path)
 {
-    struct progress progress = {.verb = "draining", .bytes_only = true};
+    struct progress progress = {.verb = "draining", .unit = PROGRESS_BYTES};
     struct stall stall = {0};
     int status = -1;
     while (status < 0) {

@@ -261,7 +261,7 @@ int copy_tree(struct store_client *client, struct tree_copy *copy)
     struct copier copier = {.client = client,
                             .copy = copy,
                             .at_us = remote_at_us(client->remote),
-                            .progress = {.verb = "copied", .counts_names = true}};
+                            .progress = {.verb = "copied", .unit = PROGRESS_NAMES}};
     remote_be_strict(client->remote);
     int status = check_source(&copier);
     remote_be_at(client->remote, 0);

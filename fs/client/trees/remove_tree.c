@@ -327,8 +327,9 @@ static int remove_checked_tree(struct remover *remover)
 
 int remove_tree(struct store_client *client, struct tree_removal *removal)
 {
-    struct remover remover = {
-        .client = client, .removal = removal, .progress = {.verb = "freed", .counts_names = true}};
+    struct remover remover = {.client = client,
+                              .removal = removal,
+                              .progress = {.verb = "freed", .unit = PROGRESS_NAMES}};
     if (removal->path[0] == '\0') {
         client_complain("/", "the root cannot be removed; name a directory in it");
         return EXIT_NO;
