@@ -67,6 +67,7 @@ rules_names = [
   'rules/history_list.c',
   'rules/history_pins.c',
   'rules/history_settings.c',
+  'rules/history_trash.c',
   'rules/judge.c',
   'rules/key.c',
   'rules/key_suffix.c',

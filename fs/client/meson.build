@@ -73,6 +73,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'trees/undelete_links.c',
   'trees/undelete_lost.c',
   'trees/undelete_missing.c',
+  'trees/undelete_source.c',
   'version_walk.c',
   'waiting.c',
   'walk.c',

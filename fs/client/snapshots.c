@@ -52,7 +52,6 @@ struct snapshots_report *snapshots_fetch(struct store_client *client)
 /* ---- taking ---- */
 
 enum {
-    TAKE_TIMEOUT_MS = 120000,
     POLL_MS = 250,
     LATE_US = 10000000,     /* a minute is normally sealed 5 s after it */
     OVERDUE_US = 120000000, /* the minute has passed, and has not been sealed for this long */
@@ -92,7 +91,7 @@ static bool take_at_node(struct store_client *client, const char *name, struct t
     struct buf value = {0};
     struct toystore_request request = snapshot_request_of(
         &(struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str(name)}, &value);
-    remote_be_patient(client->remote, TAKE_TIMEOUT_MS);
+    remote_be_patient(client->remote, SNAPSHOT_TAKE_TIMEOUT_MS);
     waiting_for("the storage nodes to take the snapshot, and to make recent writes durable");
     bool alive = remote_call(client->remote, &request, take_on_result, ret);
     waiting_end();

@@ -7,6 +7,8 @@
 
 struct snapshots_report;
 
+enum { SNAPSHOT_TAKE_TIMEOUT_MS = 120000 }; /* for remote_be_patient() */
+
 /* Fetches the list of snapshots from the node; the caller frees it with report_free(). On failure,
  * or if history is off, returns NULL after printing the cause and setting client->exit_status. */
 struct snapshots_report *snapshots_fetch(struct store_client *client);

@@ -19,8 +19,10 @@ fs_names += [
   'tree/trash_job.c',
   'tree/trash_keeper.c',
   'tree/trash_list.c',
+  'tree/trash_snapshot.c',
   'tree/tree.c',
   'tree/tree_builder.c',
+  'tree/tree_compare.c',
   'tree/walker.c',
   'tree/walker_pages.c',
 ]

@@ -1,6 +1,7 @@
 /* Works on one entry of the trash list; see trash_job.h. */
 #include "tree/trash_job.h"
 
+#include "tree/trash_snapshot.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
 
@@ -81,9 +82,23 @@ static void job_on_reaped(void *arg, int error, const char *why)
             error, why);
 }
 
-static void job_reap(struct trash_job *job)
+static bool job_goes_on(void *arg)
 {
-    if (job->options.effort == TRASH_LEAVES_TO_NODES)
+    return job_on_progress(arg, 0);
+}
+
+static void job_on_snapshot(void *arg, int error, const char *why,
+                            struct trash_snapshot_status status)
+{
+    struct trash_job *job = arg;
+    if (job->options.on_snapshot != NULL)
+        job->options.on_snapshot(job->options.arg,
+                                 error == 0 && status.state == TRASH_SNAPSHOT_MISSED ? why : NULL);
+    if (error < 0)
+        job_on_reaped(job, error, why);
+    else if (status.state == TRASH_SNAPSHOT_DUE) /* the tree is not in the trash */
+        job_end(job, CLAIM_FINISH, 0, NULL);
+    else if (job->options.effort == TRASH_LEAVES_TO_NODES)
         job_end(job, CLAIM_RELEASE, 0, NULL);
     else
         reap_start(&(struct reap_options){.vfs = job->options.vfs,
@@ -93,6 +108,18 @@ static void job_reap(struct trash_job *job)
                                           .on_rescued = job_on_rescued,
                                           .done = job_on_reaped,
                                           .arg = job});
+}
+
+/* Nothing is deleted before the tree's trash snapshot is settled. */
+static void job_reap(struct trash_job *job)
+{
+    bool reaps = job->options.effort != TRASH_LEAVES_TO_NODES;
+    trash_snapshot_start(&(struct trash_snapshot_options){.vfs = job->options.vfs,
+                                                          .id = job->claim.entry.id,
+                                                          .path = reaps ? job->path : NULL,
+                                                          .goes_on = job_goes_on,
+                                                          .done = job_on_snapshot,
+                                                          .arg = job});
 }
 
 /* Continues after an unfinished copy was moved from beside its target to the trash. A copy that is
@@ -145,9 +172,5 @@ void trash_job_start(const struct trash_job_options *options)
     entry->failure = slice_str(job->why);
     if (options->claim == CLAIM_ADD)
         entry->progress_s = now_s(job);
-    if (options->claim == CLAIM_ADD && options->effort == TRASH_LEAVES_TO_NODES &&
-        entry->kind == TRASH_TREE)
-        job_reap(job);
-    else
-        trash_claim_do(&job->claim, options->claim, job_on_claimed, job);
+    trash_claim_do(&job->claim, options->claim, job_on_claimed, job);
 }

@@ -1,6 +1,6 @@
-/* trash_job: works on one entry of the trash list under a claim. It deletes the tree or the remains
- * of the copy (reap.h), and keeps the entry up to date for `toystore status`.
- */
+/* trash_job: works on one entry of the trash list under a claim. It settles the tree's trash
+ * snapshot (trash_snapshot.h), deletes the tree or the remains of the copy (reap.h), and keeps the
+ * entry up to date for `toystore status`. */
 #ifndef TOYSTORE_FS_TREE_TRASH_JOB_H
 #define TOYSTORE_FS_TREE_TRASH_JOB_H
 
@@ -11,7 +11,7 @@
 #define COPY_PREFIX ".toystore-clone-"
 
 enum trash_effort {
-    TRASH_LEAVES_TO_NODES, /* only makes sure that the tree is in the trash, and listed */
+    TRASH_LEAVES_TO_NODES, /* only lists the tree, and takes its trash snapshot */
     TRASH_REAPS,
     TRASH_REAPS_PACED
 };
@@ -24,6 +24,9 @@ struct trash_job_options {
     /* Runs often, with the names that the job has deleted. Returns false to leave the rest to the
      * nodes. May be NULL. */
     bool (*on_progress)(void *arg, uint64_t removed);
+    /* Runs when the work on the trash snapshot has ended. `why_missed` is NULL unless the undo has
+     * to do without that snapshot. May be NULL. */
+    void (*on_snapshot)(void *arg, const char *why_missed);
     bucket_rescued_fn *on_rescued; /* as for reap_start() */
     /* Errors: -ESTALE if another process has taken the entry first; those of reap_start(). */
     tree_done_fn *done;

@@ -22,6 +22,9 @@ void history_list_prune(struct history_settings *settings);
 /* Removes the holds of `holder` on the snapshot `at_us`, or all holds on it if `holder` is NULL. */
 void history_list_remove_holds(struct history_settings *settings, const struct session *holder,
                                uint64_t at_us);
+/* Like history_hold(), for a hold that no process renews. */
+enum history_refusal history_hold_for_a_day(struct history_settings *settings,
+                                            const struct session *holder, uint64_t at_us);
 /* Returns the number of snapshots that are named or held, which the schedule alone might not
  * keep. */
 size_t history_list_pinned(const struct history_settings *settings);

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/quote.h"
+#include "rules/history_trash.h"
 
 #include <stdio.h>
 
@@ -197,7 +198,9 @@ enum history_refusal history_release_held(struct history_settings *settings, con
         history_time_text(settings->minute_us, snapshot->time_us, text);
         if (strcmp(text, time_text) == 0 && history_is_held(settings, snapshot->at_us) &&
             !history_is_named(settings, snapshot->at_us)) {
-            history_unhold(settings, NULL, snapshot->at_us);
+            uint64_t at_us = snapshot->at_us;
+            history_trash_release(settings, at_us);
+            history_unhold(settings, NULL, at_us);
             return HISTORY_DONE;
         }
     }
@@ -223,6 +226,15 @@ void history_unhold(struct history_settings *settings, const struct session *hol
 {
     history_list_remove_holds(settings, holder, at_us);
     history_list_prune(settings);
+}
+
+enum history_refusal history_hold_for_a_day(struct history_settings *settings,
+                                            const struct session *holder, uint64_t at_us)
+{
+    enum history_refusal refusal = history_hold(settings, holder, at_us);
+    if (refusal == HISTORY_DONE)
+        settings->holds[settings->hold_count - 1].minutes_left = UNDO_MINUTES;
+    return refusal;
 }
 
 static struct session undo_holder(struct slice path)
@@ -258,10 +270,7 @@ enum history_refusal history_hold_for_undo(struct history_settings *settings, ui
     struct session holder = undo_holder(path);
     if (!is_pinned_for_long(settings, at_us) && !history_has_room_for_undo(settings))
         return HISTORY_TOO_MANY_VERSIONS;
-    enum history_refusal refusal = history_hold(settings, &holder, at_us);
-    if (refusal == HISTORY_DONE)
-        settings->holds[settings->hold_count - 1].minutes_left = UNDO_MINUTES;
-    return refusal;
+    return history_hold_for_a_day(settings, &holder, at_us);
 }
 
 void history_release_undo(struct history_settings *settings, uint64_t at_us, struct slice path)

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "rules/history_edit.h"
+#include "rules/history_trash.h"
 
 #define MINUTE HISTORY_MINUTE_US
 #define HOUR   (60 * MINUTE)
@@ -196,6 +196,33 @@ static void an_undo_is_held_for_a_day_and_leaves_space_for_others(void **state)
     assert_null(history_find_at(&settings, first_us));
 }
 
+static void a_trash_snapshot_is_accepted_only_before_the_tree_is_deleted(void **state)
+{
+    enum { ID = 0x1234567 };
+    (void)state;
+    pass_minutes(3);
+    uint64_t undo_us = settings.snapshots[0].at_us, trash_us = settings.snapshots[1].at_us;
+    for (int outcome = TRASH_SNAPSHOT_KEPT; outcome <= TRASH_SNAPSHOT_NONE; outcome++) {
+        assert_int_equal(history_trash_hold(&settings, ID, trash_us), HISTORY_CLOSED);
+        assert_int_equal(history_trash_mark(&settings, ID, undo_us), HISTORY_DONE);
+        assert_int_equal(history_trash_status(&settings, ID).state, TRASH_SNAPSHOT_DUE);
+        assert_int_equal(history_trash_status(&settings, ID + 1).state, TRASH_SNAPSHOT_NONE);
+        assert_false(history_trash_may_release(&settings));
+        assert_int_equal(history_trash_hold(&settings, ID, trash_us), HISTORY_DONE);
+        assert_int_equal(history_trash_hold(&settings, ID, trash_us), HISTORY_CLOSED);
+        assert_true(history_trash_may_release(&settings));
+
+        assert_true(history_trash_settle(&settings, ID, (enum trash_snapshot_state)outcome));
+        assert_false(history_trash_settle(&settings, ID, TRASH_SNAPSHOT_NONE));
+        assert_int_equal(history_trash_hold(&settings, ID, trash_us), HISTORY_CLOSED);
+        assert_int_equal(history_trash_status(&settings, ID).state, outcome);
+        assert_int_equal(history_is_held(&settings, trash_us), outcome == TRASH_SNAPSHOT_KEPT);
+        assert_false(history_trash_may_release(&settings));
+        history_trash_release(&settings, undo_us);
+        assert_int_equal(settings.hold_count, 0);
+    }
+}
+
 static void early_expiry_takes_held_snapshots_last_and_named_ones_never(void **state)
 {
     (void)state;
@@ -318,6 +345,7 @@ int main(void)
         TEST(names_and_holds_are_refused_before_a_key_overflows),
         TEST(a_hold_lasts_only_while_it_is_renewed),
         TEST(an_undo_is_held_for_a_day_and_leaves_space_for_others),
+        TEST(a_trash_snapshot_is_accepted_only_before_the_tree_is_deleted),
         TEST(early_expiry_takes_held_snapshots_last_and_named_ones_never),
         TEST(a_cluster_that_is_off_at_midnight_has_daily_snapshots),
         TEST(logical_time_survives_wrong_clocks),

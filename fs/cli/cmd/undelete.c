@@ -77,7 +77,7 @@ static int list_missing(struct cli *cli, const char *path)
         return cli->client.exit_status;
     size_t count = report->moments.count;
     struct missing_names *missing = base_alloc((count + 1) * sizeof *missing);
-    int status = undelete_count_missing(cli->client.remote, report, path, missing);
+    int status = undelete_count_missing(&cli->client, report, path, missing);
     bool is_incomplete = false;
     json_t *all = json_array();
     for (size_t i = 0; status == EXIT_DONE && i < count; i++) {

@@ -1,13 +1,15 @@
 /* Removes a tree; see remove_tree.h.
  *
  * The snapshot may take minutes. The command therefore remembers the FILEID of the tree, checks its
- * guards again afterwards, and removes only that tree, and only if the snapshot has it too. */
+ * guards again afterwards, and removes only that tree, and only if the snapshot has it too.
+ * The changes after that snapshot are in a second one, which the trash job takes. */
 #include "client/trees/remove_tree.h"
 
 #include "client/cluster_version.h"
 #include "client/interrupt.h"
 #include "client/progress.h"
 #include "client/snapshot_settings.h"
+#include "client/snapshots.h"
 #include "client/trees/removal_guards.h"
 #include "client/trees/undo_snapshot.h"
 #include "client/waiting.h"
@@ -33,7 +35,8 @@ struct remover {
     char *path;              /* without symbolic links */
     struct toystore_op file; /* its FILEID at the first check */
     struct undo_snapshot undo;
-    char *short_node; /* see find_short_node() */
+    struct toystore_op undo_version; /* of the entry in that snapshot */
+    char *short_node;                /* see find_short_node() */
     uint64_t id;
     struct progress progress;
     struct reply freeing; /* its outcome */
@@ -51,6 +54,13 @@ static int refuse_replaced(const struct remover *remover)
 {
     report_path(remover->removal->path, REPLACED);
     return EXIT_NO;
+}
+
+static void warn_of_late_changes(const struct remover *remover, const char *why)
+{
+    if (remover->undo.time_us != 0)
+        client_say("%s: the undo lacks any changes after the snapshot of %s: %s",
+                   quote_name(remover->removal->path), remover->undo.text, quote_text(why));
 }
 
 /* ---- checks ---- */
@@ -115,6 +125,7 @@ static int check_snapshot(struct remover *remover)
         status = fail(remover, &found);
     else if (error < 0 || !same_op(vfs_node_identity(found.node).file, remover->file))
         status = refuse_replaced(remover);
+    remover->undo_version = found.version;
     reply_clear(&found);
     store_io_close(&past);
     return status;
@@ -133,6 +144,14 @@ static bool free_on_progress(void *arg, uint64_t removed)
 static bool free_in_place_on_progress(void *arg, uint64_t removed)
 {
     return free_on_progress(arg, ((struct remover *)arg)->removal->freed + removed);
+}
+
+static void free_on_snapshot(void *arg, const char *why_missed)
+{
+    struct remover *remover = arg;
+    remote_be_patient(remover->client->remote, 0);
+    if (why_missed != NULL)
+        warn_of_late_changes(remover, why_missed);
 }
 
 static void free_on_rescued(void *arg, const char *path)
@@ -166,6 +185,7 @@ static int wait_until_freed(struct remover *remover, const char *rest)
 
 static int free_in_trash(struct remover *remover)
 {
+    remote_be_patient(remover->client->remote, SNAPSHOT_TAKE_TIMEOUT_MS);
     trash_job_start(&(struct trash_job_options){
         .vfs = remover->io.vfs,
         .entry = {.id = remover->id,
@@ -174,6 +194,7 @@ static int free_in_trash(struct remover *remover)
         .claim = CLAIM_ADD,
         .effort = remover->removal->waits ? TRASH_REAPS : TRASH_LEAVES_TO_NODES,
         .on_progress = free_on_progress,
+        .on_snapshot = free_on_snapshot,
         .on_rescued = free_on_rescued,
         .done = free_on_done,
         .arg = remover});
@@ -184,6 +205,7 @@ static int free_in_place(struct remover *remover)
 {
     client_say("%s: the disks are too full to detach it, so its files are deleted one by one",
                quote_name(remover->removal->path));
+    warn_of_late_changes(remover, "a disk is full");
     reap_start(&(struct reap_options){.vfs = remover->io.vfs,
                                       .id = remover->id,
                                       .in_place = remover->entry,
@@ -225,6 +247,8 @@ static void warn_before_removal(const struct remover *remover)
                    quote_name(shown), remover->undo.why);
     else if (remover->short_node != NULL)
         client_say("removing %s; " UNDO_YIELDS, quote_name(shown), quote_name(remover->short_node));
+    if (S_ISDIR(remover->found.attr.st_mode) && remover->undo.trash_id == 0)
+        warn_of_late_changes(remover, "the upgrade of the cluster is not finished");
 }
 
 static void explain_undo(const struct remover *remover)
@@ -235,7 +259,8 @@ static void explain_undo(const struct remover *remover)
                    quote_name(removal->path), quote_name(remover->short_node), removal->undo,
                    client_quote_key(remover->client, remover->path));
     else if (removal->undo[0] != '\0')
-        client_say("removed %s; to undo this within a day: toystore undelete --at %s %s",
+        client_say("removed %s; further writes to its open files are not kept; "
+                   "to undo this within a day: toystore undelete --at %s %s",
                    quote_name(removal->path), removal->undo,
                    client_quote_key(remover->client, remover->path));
     else if (removal->takes_snapshot)
@@ -262,6 +287,8 @@ static int remove_file(struct remover *remover)
         error = store_io_wait(&remover->io, &reply);
     }
     status = error == 0 ? EXIT_DONE : fail(remover, &reply);
+    if (error == 0 && !same_op(remover->found.version, remover->undo_version))
+        warn_of_late_changes(remover, "a program has changed the file since");
     reply_clear(&reply);
     return error == -EPIPE ? EXIT_INDETERMINATE : status;
 }
@@ -285,12 +312,16 @@ static int remove_directory(struct remover *remover, bool *ret_is_in_trash)
     return error == -EPIPE ? EXIT_INDETERMINATE : status;
 }
 
-/* Takes the snapshot, and then checks everything again. The undo lacks what is written from the
- * snapshot until the removal, so the cluster report, which waits for silent nodes, comes first. */
+/* Takes the snapshot, and then checks everything again. A change from the snapshot until the
+ * removal costs a second snapshot, so the cluster report, which waits for silent nodes, comes
+ * first. An older node would delete a tree without waiting for that second snapshot. */
 static int prepare_undo(struct remover *remover)
 {
     remover->short_node = find_short_node(remover->client->remote);
-    int status = undo_snapshot_take(remover->client, remover->path, &remover->undo);
+    bool has_second = S_ISDIR(remover->found.attr.st_mode) &&
+                      cluster_allows(remover->client, PROTOCOL_TRASH_SNAPSHOTS);
+    int status = undo_snapshot_take(remover->client, remover->path, has_second ? remover->id : 0,
+                                    &remover->undo);
     if (status == EXIT_DONE && remover->undo.time_us != 0)
         status = check_snapshot(remover);
     if (status == EXIT_DONE)

@@ -198,7 +198,7 @@ void revival_clone(struct revival *revival, struct store_io *io, const char *bel
     revival->below = below;
     revival->is_done = false;
     clone_start(&(struct clone_options){.source = io->vfs,
-                                        .from = {.text = path},
+                                        .from = revival_source(revival, io, path),
                                         .to = {.at = directory, .text = path_last_name(path)},
                                         .merging = &merging,
                                         .links = &revival->links,
@@ -288,7 +288,7 @@ static int find_in_snapshot(struct revival *revival)
 {
     const char *path = revival->wanted->path;
     struct reply reply = {0};
-    vfs_stat(revival->past.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    vfs_stat(revival->past.vfs, undelete_source_path(&revival->source, path), reply_store, &reply);
     int error = store_io_wait(&revival->past, &reply);
     int status = error == 0 ? EXIT_DONE : reply_is_outage(&reply) ? EXIT_NO_QUORUM : EXIT_NO;
     if (store_io_failed(&revival->past))
@@ -297,8 +297,11 @@ static int find_in_snapshot(struct revival *revival)
         report_path(path, "not found in that snapshot; `toystore history PATH` lists its versions");
     else if (error < 0)
         report_path(path, reply.why);
-    else if (S_ISDIR(reply.attr.st_mode))
+    else if (S_ISDIR(reply.attr.st_mode) && revival->source.top == NULL) /* rm -r refuses mirrors */
         revival->failures += mirror_require_settled(&revival->past, reply.node) != EXIT_DONE;
+    if (error == 0 && revival->source.may_be_outdated)
+        report_path(path, "warning: any changes from this snapshot until the removal are missing, "
+                          "because toystore rm -r could not keep a second snapshot");
     reply_clear(&reply);
     return status;
 }
@@ -306,6 +309,12 @@ static int find_in_snapshot(struct revival *revival)
 int undelete_tree(struct store_client *client, const struct undeletion *undeletion)
 {
     struct revival *revival = base_alloc(sizeof *revival);
+    int status = undelete_source_open(client, undeletion->at_us, undeletion->path, &revival->past,
+                                      &revival->source);
+    if (status != EXIT_DONE) {
+        free(revival);
+        return status;
+    }
     revival->client = client;
     revival->wanted = undeletion;
     revival->may_lack_files = !snapshot_is_complete(client->remote, undeletion->at_us);
@@ -315,9 +324,8 @@ int undelete_tree(struct store_client *client, const struct undeletion *undeleti
     list_init(&revival->held);
     for (size_t i = 0; i < ARRAY_COUNT(revival->casualties); i++)
         sorter_init(&revival->casualties[i], spill_space());
-    store_io_open_at(&revival->past, client->remote, undeletion->at_us);
     store_io_open_durable(&revival->present, client->remote, VFS_QUOTAS_COUNT);
-    int status = find_in_snapshot(revival);
+    status = find_in_snapshot(revival);
     if (status == EXIT_DONE)
         status = revive(revival);
     for (size_t i = 0; i < ARRAY_COUNT(revival->casualties); i++)

@@ -54,7 +54,7 @@ struct missing_names {
 
 /* Fills in ret[i] for each snapshot report->moments.items[i]. Changes nothing. Returns EXIT_DONE,
  * or another exit status after printing why there is no result. */
-int undelete_count_missing(struct remote *remote, const struct snapshots_report *report,
+int undelete_count_missing(struct store_client *client, const struct snapshots_report *report,
                            const char *path, struct missing_names *ret);
 
 #endif

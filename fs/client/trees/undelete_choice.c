@@ -10,6 +10,7 @@
 
 #include "client/snapshot_settings.h"
 #include "client/spill.h"
+#include "client/trees/undelete_source.h"
 #include "client/walk.h"
 
 #include <stdlib.h>
@@ -117,13 +118,32 @@ static int compare_names(struct remote *remote, const struct snapshot_info *olde
 static bool is_undo_of(const struct history_settings *settings,
                        const struct snapshot_info *snapshot, const char *path)
 {
-    const struct snapshot *found = history_find_time(settings, snapshot->us);
-    struct slice above = slice_str(path);
-    while (found != NULL && above.size > 0 && !history_is_undo_of(settings, found->at_us, above)) {
-        const uint8_t *slash = memrchr(above.data, '/', above.size);
-        above.size = slash != NULL ? (size_t)(slash - above.data) : 0;
+    return undelete_removed_prefix(settings, snapshot->us, path) > 0;
+}
+
+/* The last `toystore rm -r` of the path. */
+struct last_removal {
+    const struct snapshot_info *undo;
+    uint64_t trash_time_us; /* 0 unless its trash snapshot has the path */
+};
+
+static int find_last_removal(struct store_client *client, const struct history_settings *settings,
+                             const struct snapshots_report *report, const char *path,
+                             struct last_removal *ret)
+{
+    struct undelete_source source;
+    struct store_io io;
+    FOR_ITEMS (snapshot, report->moments)
+        if (is_undo_of(settings, snapshot, path))
+            ret->undo = snapshot;
+    if (ret->undo == NULL)
+        return EXIT_DONE;
+    int status = undelete_source_open(client, ret->undo->us, path, &io, &source);
+    if (status == EXIT_DONE) {
+        ret->trash_time_us = source.top != NULL ? source.time_us : 0;
+        store_io_close(&io);
     }
-    return found != NULL && above.size > 0;
+    return status;
 }
 
 static bool is_shortly_before(const struct snapshots_report *report,
@@ -173,9 +193,16 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
     int status = stored != NULL ? EXIT_DONE : client->exit_status;
     size_t i = report->moments.count;
     mode_t kind = 0;
+    struct last_removal removal = {0};
     *ret = (struct undelete_choice){0};
+    if (status == EXIT_DONE)
+        status = find_last_removal(client, &stored->settings, report, path, &removal);
     while (status == EXIT_DONE && ret->newest == NULL && i > 0) {
         const struct snapshot_info *snapshot = &report->moments.items[--i];
+        if (snapshot->us < removal.trash_time_us) { /* the undo has a later state of the path */
+            ret->newest = ret->snapshot = removal.undo;
+            break;
+        }
         status = has_path(client->remote, snapshot, path, &kind);
         if (kind != 0)
             ret->newest = ret->snapshot = snapshot;

@@ -188,8 +188,8 @@ static bool ancestor_open(struct revival *revival, struct ancestor *ancestor,
     } else if (!clone_is_unfinished(&found.attr)) {
         ancestor->node = vfs_node_ref(found.node);
     } else {
-        vfs_inspect(revival->past.vfs, (struct vfs_path){.text = ancestor->path}, reply_store,
-                    &ancestor->source);
+        vfs_inspect(revival->past.vfs, undelete_source_path(&revival->source, ancestor->path),
+                    reply_store, &ancestor->source);
         if (store_io_wait(&revival->past, &ancestor->source) < 0) {
             revival_fail(revival, ancestor->path, &ancestor->source);
         } else {

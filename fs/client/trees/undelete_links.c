@@ -106,7 +106,7 @@ void revival_find_survivors(struct revival *revival, struct vfs_node *parent)
     revival->top = find_directory(revival, (struct vfs_path){parent, path_last_name(path), 0});
     if (revival->top == NULL)
         return;
-    walk_begin(&walk, &revival->past, (struct vfs_path){.text = path},
+    walk_begin(&walk, &revival->past, undelete_source_path(&revival->source, path),
                (struct walk_options){.detail = VFS_LIST_BRIEF});
     while (revival->present.state != STORE_IO_DISCONNECTED && (step = walk_next(&walk)) != NULL) {
         const struct stat *attr = &step->entry->attr;

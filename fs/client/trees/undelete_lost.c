@@ -97,7 +97,7 @@ static bool try_version(struct revival *revival, struct store_io *io, const char
     char *path = path_join(revival->wanted->path, below);
     enum data_state state = DATA_UNKNOWN;
     bool is_first = lost_version->sequence == 0;
-    vfs_open(io->vfs, (struct vfs_path){.text = path}, reply_store, &opened);
+    vfs_open(io->vfs, revival_source(revival, io, path), reply_store, &opened);
     if (store_io_wait(io, &opened) == 0)
         state = !is_first && op_equal(&opened.version, lost_version)
                     ? DATA_LOST
@@ -113,33 +113,28 @@ static bool try_version(struct revival *revival, struct store_io *io, const char
     return state == DATA_LOST || io->state == STORE_IO_EXPIRED;
 }
 
-/* Moves the casualties that need an earlier snapshot from `now` to `later`. Returns true if there
- * are any. */
-static bool try_snapshot(struct revival *revival, const struct snapshot_info *snapshot,
+/* Moves the casualties that need an earlier snapshot than `io` from `now` to `later`. Returns true
+ * if there are any. */
+static bool try_snapshot(struct revival *revival, struct store_io *io, const char *snapshot_time,
                          struct sorter *now, struct sorter *later)
 {
     struct sorter_record record;
-    struct store_io io;
     bool goes_on = false;
-    store_io_open_at(&io, revival->past.remote, snapshot->us);
     sorter_seal(now);
-    while ((!store_io_failed(&io) || io.state == STORE_IO_EXPIRED) &&
+    while ((!store_io_failed(io) || io->state == STORE_IO_EXPIRED) &&
            !revival_has_failed(revival) && sorter_next(now, &record)) {
         struct casualty casualty;
         char *below = base_string(record.key);
         sorter_value_take(record.value, &casualty, sizeof casualty);
-        if (io.state == STORE_IO_EXPIRED ||
-            try_version(revival, &io, snapshot->time, below, &casualty)) {
+        if (io->state == STORE_IO_EXPIRED ||
+            try_version(revival, io, snapshot_time, below, &casualty)) {
             SORTER_ADD(later, slice_str(below), BYTES_OF(casualty));
             goes_on = true;
         }
         free(below);
     }
     sorter_clear(now);
-    goes_on = goes_on && (!store_io_failed(&io) || io.state == STORE_IO_EXPIRED);
-    if (!store_io_close(&io))
-        revival->past.state = revival->present.state = STORE_IO_DISCONNECTED;
-    return goes_on;
+    return goes_on && (!store_io_failed(io) || io->state == STORE_IO_EXPIRED);
 }
 
 void revival_retry_lost_files(struct revival *revival)
@@ -151,10 +146,16 @@ void revival_retry_lost_files(struct revival *revival)
     for (size_t i = snapshots ? snapshots->count : 0;
          i-- > 0 && goes_on && !revival_has_failed(revival);) {
         const struct snapshot_info *snapshot = &snapshots->items[i];
-        if (snapshot->us > revival->wanted->at_us)
+        bool is_trash = revival->source.top != NULL && snapshot->us == revival->source.time_us;
+        if (snapshot->us > revival->wanted->at_us && !is_trash)
             continue;
-        goes_on = try_snapshot(revival, snapshot, &revival->casualties[turn],
+        struct store_io own, *io = is_trash ? &revival->past : &own;
+        if (!is_trash)
+            store_io_open_at(io, revival->past.remote, snapshot->us);
+        goes_on = try_snapshot(revival, io, snapshot->time, &revival->casualties[turn],
                                &revival->casualties[1 - turn]);
+        if (!is_trash && !store_io_close(io))
+            revival->past.state = revival->present.state = STORE_IO_DISCONNECTED;
         turn = 1 - turn;
     }
 }

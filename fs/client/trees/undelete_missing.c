@@ -10,6 +10,7 @@
 #include "base/sorter.h"
 #include "client/progress.h"
 #include "client/spill.h"
+#include "client/trees/undelete_source.h"
 #include "client/walk.h"
 
 #include <stdlib.h>
@@ -47,14 +48,13 @@ static void count_name(struct tally *tally, const struct walk_step *step, int64_
 }
 
 /* Counts the names that `io` shows, and closes it. Returns an exit status. */
-static int count_tree(struct tally *tally, struct store_io *io, int64_t index,
+static int count_tree(struct tally *tally, struct store_io *io, struct vfs_path top, int64_t index,
                       struct missing_names *missing)
 {
     const struct walk_step *step;
     struct walk walk;
     int status = EXIT_DONE;
-    walk_begin(&walk, io, (struct vfs_path){.text = tally->path},
-               (struct walk_options){.detail = VFS_LIST_NAMES});
+    walk_begin(&walk, io, top, (struct walk_options){.detail = VFS_LIST_NAMES});
     while ((step = walk_next(&walk)) != NULL) {
         const struct reply *failure = step->failure;
         if (failure != NULL && (failure->error == -ENOENT || failure->error == -ENOTDIR))
@@ -87,7 +87,7 @@ static int count_tree(struct tally *tally, struct store_io *io, int64_t index,
     return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
 }
 
-int undelete_count_missing(struct remote *remote, const struct snapshots_report *report,
+int undelete_count_missing(struct store_client *client, const struct snapshots_report *report,
                            const char *path, struct missing_names *ret)
 {
     struct tally tally = {.path = path,
@@ -96,8 +96,8 @@ int undelete_count_missing(struct remote *remote, const struct snapshots_report 
                           .progress = {.verb = "compared"}};
     struct missing_names present = {0};
     struct store_io io;
-    store_io_open(&io, remote);
-    int status = count_tree(&tally, &io, PRESENT, &present);
+    store_io_open(&io, client->remote);
+    int status = count_tree(&tally, &io, (struct vfs_path){.text = path}, PRESENT, &present);
     if (status == EXIT_DONE && present.is_incomplete) {
         client_say("cannot tell which names are missing, because the current files cannot be read; "
                    "see toystore status");
@@ -105,8 +105,11 @@ int undelete_count_missing(struct remote *remote, const struct snapshots_report 
     }
     for (size_t i = report->moments.count; status == EXIT_DONE && i-- > 0;) {
         ret[i] = (struct missing_names){.snapshot = &report->moments.items[i]};
-        store_io_open_at(&io, remote, ret[i].snapshot->us);
-        status = count_tree(&tally, &io, (int64_t)i, &ret[i]);
+        struct undelete_source source;
+        status = undelete_source_open(client, ret[i].snapshot->us, path, &io, &source);
+        if (status == EXIT_DONE)
+            status =
+                count_tree(&tally, &io, undelete_source_path(&source, path), (int64_t)i, &ret[i]);
     }
     progress_end(&tally.progress);
     scratch_map_free(&tally.holders);

@@ -8,6 +8,7 @@
 #include "client/progress.h"
 #include "client/quotas.h"
 #include "client/trees/undelete.h"
+#include "client/trees/undelete_source.h"
 
 struct name_counts {
     uint64_t files, directories; /* a file is a name of any kind but a directory */
@@ -30,6 +31,7 @@ struct revival {
     struct store_client *client;
     const struct undeletion *wanted;
     struct store_io past, present;
+    struct undelete_source source; /* in `past` */
     bool may_lack_files;
     struct scratch_map links;
     struct sorter casualties[2];
@@ -62,6 +64,14 @@ static inline bool revival_has_failed(const struct revival *revival)
 {
     return store_io_failed(&revival->past) || store_io_failed(&revival->present) ||
            interrupt_is_pending();
+}
+
+/* Returns the address of a path in `io`, which is revival->past or an earlier snapshot. */
+static inline struct vfs_path revival_source(const struct revival *revival,
+                                             const struct store_io *io, const char *path)
+{
+    return io == &revival->past ? undelete_source_path(&revival->source, path)
+                                : (struct vfs_path){.text = path};
 }
 
 /* ---- undelete.c ---- */

@@ -5,14 +5,12 @@
 #include "client/snapshots.h"
 #include "client/waiting.h"
 #include "fs/core/store/snapshot.h"
+#include "tree/trash_snapshot.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum {
-    PAUSE_MS = 500,
-    LASTING_MS = 300000 /* longer than a dead mount or the restart of a node delays a snapshot */
-};
+enum { PAUSE_MS = 500 };
 
 #define NO_ROOM                                                                                    \
     "too many snapshots are named or held; toystore log lists those of earlier removals, and "     \
@@ -25,12 +23,18 @@ struct keeping {
     struct undo_snapshot *undo;
     uint64_t time_us;
     enum history_refusal refusal;
+    enum attempt lack_of_room; /* what HISTORY_TOO_MANY_VERSIONS means */
 };
 
 static enum attempt fail(struct undo_snapshot *undo, enum attempt kind, const char *why)
 {
     snprintf(undo->why, sizeof undo->why, "%s", why);
     return kind;
+}
+
+static enum attempt judge_lack_of_room(const struct history_settings *settings)
+{
+    return history_trash_may_release(settings) ? ATTEMPT_PASSING : ATTEMPT_LASTING;
 }
 
 static bool edit_to_keep(struct store_client *client, struct stored_settings *stored, void *arg)
@@ -41,6 +45,9 @@ static bool edit_to_keep(struct store_client *client, struct stored_settings *st
     keeping->refusal = found != NULL
                            ? history_hold_for_undo(settings, found->at_us, slice_str(keeping->path))
                            : HISTORY_NO_SUCH_SNAPSHOT;
+    keeping->lack_of_room = judge_lack_of_room(settings);
+    if (keeping->refusal == HISTORY_DONE && keeping->undo->trash_id != 0)
+        keeping->refusal = history_trash_mark(settings, keeping->undo->trash_id, found->at_us);
     if (keeping->refusal == HISTORY_DONE)
         history_time_text(settings->minute_us, keeping->time_us, keeping->undo->text);
     client->exit_status = keeping->refusal == HISTORY_DONE ? EXIT_DONE : EXIT_NO;
@@ -59,17 +66,10 @@ static enum attempt keep(struct store_client *client, struct keeping *keeping)
     }
     keeping->undo->text[0] = '\0';
     if (keeping->refusal == HISTORY_TOO_MANY_VERSIONS)
-        return fail(keeping->undo, ATTEMPT_LASTING, NO_ROOM);
+        return fail(keeping->undo, keeping->lack_of_room, NO_ROOM);
     return fail(keeping->undo, ATTEMPT_PASSING,
                 keeping->refusal != HISTORY_DONE ? history_refusal_text(keeping->refusal)
                                                  : "the history settings cannot be changed");
-}
-
-/* Only the text tells that a full disk holds up a mount's backlog or the sealing of a snapshot. */
-static bool is_lack_of_space(enum toystore_status status, const char *why)
-{
-    return status == TOYSTORE_NO_SPACE || strstr(why, "a disk is full") != NULL ||
-           strstr(why, "is short of disk space") != NULL;
 }
 
 static enum attempt attempt(struct store_client *client, const char *path,
@@ -79,9 +79,10 @@ static enum attempt attempt(struct store_client *client, const char *path,
     if (stored == NULL)
         return fail(undo, ATTEMPT_PASSING, "the history settings cannot be read");
     bool has_room = history_has_room_for_undo(&stored->settings);
+    enum attempt lack_of_room = judge_lack_of_room(&stored->settings);
     free(stored);
     if (!has_room)
-        return fail(undo, ATTEMPT_LASTING, NO_ROOM);
+        return fail(undo, lack_of_room, NO_ROOM);
     enum toystore_status status = snapshot_try_and_switch(client, undo->why, sizeof undo->why);
     struct keeping keeping = {.path = path, .undo = undo, .time_us = remote_at_us(client->remote)};
     remote_be_at(client->remote, 0);
@@ -89,22 +90,23 @@ static enum attempt attempt(struct store_client *client, const char *path,
         return keep(client, &keeping);
     if (undo->why[0] == '\0')
         return fail(undo, ATTEMPT_LASTING, "snapshots are off");
-    return is_lack_of_space(status, undo->why) ? ATTEMPT_LASTING : ATTEMPT_PASSING;
+    return snapshot_lacks_space(status, undo->why) ? ATTEMPT_LASTING : ATTEMPT_PASSING;
 }
 
-int undo_snapshot_take(struct store_client *client, const char *path, struct undo_snapshot *ret)
+int undo_snapshot_take(struct store_client *client, const char *path, uint64_t trash_id,
+                       struct undo_snapshot *ret)
 {
     struct stall stall = {0};
     char said[sizeof ret->why] = "";
-    *ret = (struct undo_snapshot){0};
+    *ret = (struct undo_snapshot){.trash_id = trash_id};
     while (attempt(client, path, ret) == ATTEMPT_PASSING) {
         if (remote_error(client->remote)[0] != '\0')
             return client_finish(client, false);
-        if (stall_ms(&stall, 1) >= LASTING_MS)
+        if (stall_ms(&stall, 1) >= SNAPSHOT_OBSTACLE_LASTING_MS)
             break;
         if (strcmp(said, ret->why) != 0)
             client_say("%s: waiting up to %d minutes for the snapshot that allows an undo: %s",
-                       quote_name(path), LASTING_MS / 60000, ret->why);
+                       quote_name(path), SNAPSHOT_OBSTACLE_LASTING_MS / 60000, ret->why);
         memcpy(said, ret->why, sizeof said);
         waiting_sleep(PAUSE_MS);
     }
@@ -116,15 +118,17 @@ static bool edit_to_release(struct store_client *client, struct stored_settings 
     const struct keeping *keeping = arg;
     const struct snapshot *found = history_find_time(&stored->settings, keeping->time_us);
     (void)client;
-    if (found != NULL)
-        history_release_undo(&stored->settings, found->at_us, slice_str(keeping->path));
-    return found != NULL;
+    if (found == NULL)
+        return false;
+    history_release_undo(&stored->settings, found->at_us, slice_str(keeping->path));
+    history_trash_settle(&stored->settings, keeping->undo->trash_id, TRASH_SNAPSHOT_NONE);
+    return true;
 }
 
 void undo_snapshot_release(struct store_client *client, const char *path,
-                           const struct undo_snapshot *undo)
+                           struct undo_snapshot *undo)
 {
     if (undo->time_us != 0)
         settings_change(client, edit_to_release,
-                        &(struct keeping){.path = path, .time_us = undo->time_us});
+                        &(struct keeping){.path = path, .undo = undo, .time_us = undo->time_us});
 }

@@ -11,15 +11,18 @@
 
 struct undo_snapshot {
     uint64_t time_us;              /* 0: the undo is waived */
+    uint64_t trash_id;             /* of the tree whose trash snapshot is due, or 0 */
     char text[SNAPSHOT_TEXT_SIZE]; /* its time, or empty */
     char why[600];                 /* it is waived */
 };
 
-/* Takes and keeps the snapshot for the removal of `path`, or waives it. Returns an exit status; a
- * failure, which it prints, means that the connection is lost. */
-int undo_snapshot_take(struct store_client *client, const char *path, struct undo_snapshot *ret);
+/* Takes and keeps the snapshot for the removal of `path`, or waives it. Unless `trash_id` is 0,
+ * the tree that gets this id is then due for a trash snapshot (rules/history_trash.h). Returns an
+ * exit status; a failure, which it prints, means that the connection is lost. */
+int undo_snapshot_take(struct store_client *client, const char *path, uint64_t trash_id,
+                       struct undo_snapshot *ret);
 /* Ends the keeping, if the removal has changed nothing. A failure only keeps the snapshot. */
 void undo_snapshot_release(struct store_client *client, const char *path,
-                           const struct undo_snapshot *undo);
+                           struct undo_snapshot *undo);
 
 #endif

@@ -169,8 +169,11 @@ static bool record_edit(struct core *core, uint64_t handle, struct history_setti
                                              (uint64_t)RESERVE_LEAD_US << take->tries);
     take->refusal = history_add(settings, &owner, take->snapshot);
     struct local_hold *hold = pool_get(&core->history->holds.local, take->call->hold);
-    if (hold != NULL)
+    const struct snapshot *added = history_find_at(settings, take->snapshot.at_us);
+    if (hold != NULL) {
         hold->at_us = take->snapshot.at_us;
+        hold->time_us = added != NULL ? added->time_us : 0; /* for an unhold before it is sealed */
+    }
     return take->refusal == HISTORY_DONE || replaces;
 }
 

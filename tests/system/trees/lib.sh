@@ -58,12 +58,12 @@ ends_clean() { # WHEN
     toystore check >"$work/check.log" 2>&1 || fail "$1: toystore check exits with $?"
 }
 
-# hook COMMAND PATTERN...: starts a new hook_relay.py, and sets $relay to its address.
+# hook COMMAND PATTERN...: starts a new hook_relay.py, and sets $relay to its address. It relays to $upstream, or node 1.
 relays=10
 hook() {
     relays=$((relays + 1))
     relay=$(host $relays)
-    env -C "$work" python3 "$trees_tests/hook_relay.py" "$relay" "$(host 1)" "$@" >"$work/relay$relays.log" 2>&1 &
+    env -C "$work" python3 "$trees_tests/hook_relay.py" "$relay" "${upstream:-$(host 1)}" "$@" >"$work/relay$relays.log" 2>&1 &
     pid_of[relay$relays]=$!
     wait_for 30 grep -q listening "$work/relay$relays.log" || die "the relay does not start"
 }

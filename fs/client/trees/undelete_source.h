@@ -1,0 +1,33 @@
+/* undelete_source: the place from which undelete reads a path of a snapshot.
+ *
+ * Normally that is the path in that snapshot. If `toystore rm -r` has taken the snapshot to remove
+ * the path, and the tree has changed until its removal, it is the tree in the trash snapshot
+ * (rules/history_trash.h). A path that was deleted in between stays with the first snapshot. */
+#ifndef TOYSTORE_FS_CLIENT_TREES_UNDELETE_SOURCE_H
+#define TOYSTORE_FS_CLIENT_TREES_UNDELETE_SOURCE_H
+
+#include "client/store_io.h"
+#include "rules/history_settings.h"
+
+struct undelete_source {
+    uint64_t time_us;     /* of the snapshot that is read */
+    struct vfs_node *top; /* the removed tree in the trash of that snapshot, or NULL */
+    size_t top_path_size; /* of its former path */
+    bool may_be_outdated; /* the removal has missed its trash snapshot */
+};
+
+/* Returns the size of the longest prefix of `path` for whose removal `toystore rm -r` has taken the
+ * snapshot `time_us`, or 0. */
+size_t undelete_removed_prefix(const struct history_settings *settings, uint64_t time_us,
+                               const char *path);
+
+/* Opens `io` for the source of `path` in the snapshot `time_us`. Takes the trash snapshot first if
+ * a killed command has left it due. Returns an exit status; after a failure, which it prints, `io`
+ * is not open. Closing `io` frees the source. */
+int undelete_source_open(struct store_client *client, uint64_t time_us, const char *path,
+                         struct store_io *io, struct undelete_source *ret);
+
+/* Returns the address in the source of `path`, which is at, below or above the opened path. */
+struct vfs_path undelete_source_path(const struct undelete_source *source, const char *path);
+
+#endif

@@ -1,0 +1,34 @@
+/* trash_snapshot: takes the snapshot that has a removed tree in its final state, in the trash
+ * (rules/history_trash.h, PROTOCOL 27), and releases it if the undo snapshot has the same tree.
+ *
+ * The history settings have the whole state, so any process may start at any time, and several may
+ * work on one tree. If no snapshot can be taken for 5 minutes, or a disk is full, the state becomes
+ * MISSED. The rules of vfs/vfs.h apply. */
+#ifndef TOYSTORE_FS_TREE_TRASH_SNAPSHOT_H
+#define TOYSTORE_FS_TREE_TRASH_SNAPSHOT_H
+
+#include "rules/history_trash.h"
+#include "vfs/vfs.h"
+
+/* Longer than a dead mount or the restart of a node delays a snapshot. */
+enum { SNAPSHOT_OBSTACLE_LASTING_MS = 300000 };
+
+struct trash_snapshot_options {
+    struct vfs *vfs;
+    uint64_t id;
+    /* The path of the tree in the undo snapshot; borrowed. If it is empty, the tree counts as
+     * changed. NULL: the work ends before the comparison, in the state UNCOMPARED. */
+    const char *path;
+    bool (*goes_on)(void *arg); /* runs often; false ends the work with -EINTR */
+    /* Without an error, the state is DUE only if the tree is not in the trash. `why` has the cause
+     * of an error, or of the state MISSED. */
+    void (*done)(void *arg, int error, const char *why, struct trash_snapshot_status status);
+    void *arg;
+};
+
+void trash_snapshot_start(const struct trash_snapshot_options *options);
+
+/* Returns true if a snapshot has failed, with this status and message, because a disk is full. */
+bool snapshot_lacks_space(enum toystore_status status, const char *why);
+
+#endif

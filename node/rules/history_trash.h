@@ -1,0 +1,47 @@
+/* history_trash: the holds for the *trash snapshot* of a removal (PROTOCOL 27). Pure; the rules of
+ * history_edit.h apply.
+ *
+ * The *undo snapshot* of `toystore rm -r` precedes the removal, so it lacks the last changes of the
+ * tree. The trash snapshot follows the move into the trash, and precedes the first deletion. A hold
+ * on the undo snapshot, the *marker*, says whether the trash snapshot is settled; a second hold
+ * keeps the trash snapshot. Both holders consist of a tag and the tree's id in the trash. */
+#ifndef TOYSTORE_RULES_HISTORY_TRASH_H
+#define TOYSTORE_RULES_HISTORY_TRASH_H
+
+#include "rules/history_edit.h"
+
+/* In the first three states, no process may delete anything from the tree. */
+enum trash_snapshot_state {
+    TRASH_SNAPSHOT_DUE,
+    TRASH_SNAPSHOT_UNSEALED,
+    TRASH_SNAPSHOT_UNCOMPARED,
+    TRASH_SNAPSHOT_KEPT,   /* the tree has changed since the undo snapshot */
+    TRASH_SNAPSHOT_MISSED, /* the tree may have changed, and there is no trash snapshot */
+    TRASH_SNAPSHOT_NONE    /* the tree has not changed, or its removal has no undo */
+};
+
+struct trash_snapshot_status {
+    enum trash_snapshot_state state;
+    uint64_t undo_time_us, trash_time_us; /* the labels of the two snapshots, or 0 */
+};
+
+struct trash_snapshot_status history_trash_status(const struct history_settings *settings,
+                                                  uint64_t id);
+/* Returns the id of the tree if `hold` is a marker, or else 0. */
+uint64_t history_trash_marked_id(const struct snapshot_hold *hold);
+/* Returns true if a trash snapshot is held that its comparison may still release. */
+bool history_trash_may_release(const struct history_settings *settings);
+
+/* Puts the marker on the undo snapshot `at_us`, which makes the state DUE. */
+enum history_refusal history_trash_mark(struct history_settings *settings, uint64_t id,
+                                        uint64_t at_us);
+/* Makes `at_us` the trash snapshot. Refuses with HISTORY_CLOSED unless the state is DUE. */
+enum history_refusal history_trash_hold(struct history_settings *settings, uint64_t id,
+                                        uint64_t at_us);
+/* Changes one of the first three states to KEPT, MISSED or NONE. Returns false in another state. */
+bool history_trash_settle(struct history_settings *settings, uint64_t id,
+                          enum trash_snapshot_state state);
+/* Releases the trash snapshots that belong to the undo snapshot `at_us`, and their markers. */
+void history_trash_release(struct history_settings *settings, uint64_t at_us);
+
+#endif
