@@ -119,6 +119,11 @@ static bool is_first(void *node)
     return node_is_first(node);
 }
 
+static bool is_alive(void *node, const struct session *session)
+{
+    return node_knows_session(node, session);
+}
+
 /* Creates what the file systems of the process share. */
 static void start_file_layer(struct toystore *node)
 {
@@ -129,7 +134,8 @@ static void start_file_layer(struct toystore *node)
     leftover_sweep_init(node->sweep, face);
     node_set_cleanups(node, has_cleanups, node->sweep);
     if (node_facts(node).is_storing)
-        node->collector = garbage_collector_new(&face, is_first, node);
+        node->collector = 
+            garbage_collector_new(&face, (struct collector_node){is_first, is_alive, node});
 }
 
 /* ---- beginning and end ---- */

@@ -5,6 +5,7 @@
 #include "core/history/history_priv.h"
 #include "core/report/report.h"
 #include "core/retire/clean_end.h"
+#include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "node_thread.h"
 
@@ -23,6 +24,11 @@ struct node_facts node_facts(struct toystore *node)
 bool node_is_first(struct toystore *node)
 {
     return node->ready && !node->stopped && keeper_is_first(driver_core(node->driver));
+}
+
+bool node_knows_session(struct toystore *node, const struct session *session)
+{
+    return retire_session_lives(driver_core(node->driver), session);
 }
 
 void node_refuse_simple(struct toystore *node, bool refuses)

@@ -16,6 +16,8 @@ struct node_facts {
 struct node_facts node_facts(struct toystore *node);
 /* Returns true if this is the first live storage node, which does the work of the whole cluster. */
 bool node_is_first(struct toystore *node);
+/* Returns true if a member that is not known to be dead has the session. */
+bool node_knows_session(struct toystore *node, const struct session *session);
 /* Sets whether the node refuses the path-based RPC requests, such as CoordinateDelete. */
 void node_refuse_simple(struct toystore *node, bool refuses);
 /* Sets the callback that returns true while the file layer has chunks left to free; see

@@ -12,7 +12,7 @@ static inline void result_set_stamp(struct toystore_result *result, uint64_t sta
     result->room_size = stamp_us;
 }
 
-/* Returns 0 if the stamp is unknown. */
+/* Returns 0 if the stamp is unknown, as for a cached result of the process's own put. */
 static inline uint64_t result_stamp(const struct toystore_result *result)
 {
     return result->room_size;

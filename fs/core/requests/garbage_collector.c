@@ -17,7 +17,7 @@
 enum {
     TICK_MS = 1000,
     LOOK_TICKS = 60,    /* between listings without a signal */
-    SESSION_TICKS = 10, /* between questions about a session whose entries keep nothing */
+    RETRY_TICKS = 10,   /* after a failed pass */
     PASSES_AT_ONCE = 8, /* that are reading their list, or have not been at work for a tick */
     PASSES_MAX = 256,   /* with those that wait for an unreadable or busy file */
     QUEUE_ENOUGH = 64   /* no listing starts while so many lists are queued */
@@ -39,8 +39,7 @@ struct stored_list {
 struct garbage_collector {
     struct store_face face;
     struct fs *fs; /* without a census, because the collector judges the garbage itself */
-    bool (*is_first)(void *arg);
-    void *arg;
+    struct collector_node node;
     uint64_t timer, tick;
 
     struct toystore_op signal;
@@ -54,7 +53,6 @@ struct garbage_collector {
     size_t queued;
     struct census_wait census;
     enum { CENSUS_CURRENT, CENSUS_OUTDATED } census_state;
-    struct map keeping; /* the set of sessions whose entries keep some garbage */
 };
 
 static struct slice id_text(char text[OP_TEXT_SIZE + 1], const struct op_id *id)
@@ -66,7 +64,8 @@ static struct slice id_text(char text[OP_TEXT_SIZE + 1], const struct op_id *id)
 static bool works(const struct garbage_collector *collector)
 {
     const struct store_face *face = &collector->face;
-    return fs_allows(collector->fs, PROTOCOL_OPEN_FILES) && collector->is_first(collector->arg) &&
+    return fs_allows(collector->fs, PROTOCOL_OPEN_FILES) &&
+           collector->node.is_first(collector->node.arg) &&
            (face->leftovers == NULL || !face->leftovers->is_hurried) &&
            (face->majority == NULL || face->majority(face->arg));
 }
@@ -105,7 +104,7 @@ static void pass_on_done(struct garbage_pass *pass, int error)
     list_remove(&list->link);
     list->state = error == 0 ? LIST_KEPT : LIST_UNREAD;
     list->predates_work = list->predates_work && error < 0;
-    list->idle_tick = error == 0 ? 0 : collector->tick + SESSION_TICKS;
+    list->idle_tick = error == 0 ? 0 : collector->tick + RETRY_TICKS;
     if (error == 0 && pass->kept_count == 0)
         list_free(list);
     else /* its files may have been closed meanwhile */
@@ -138,22 +137,12 @@ static void start_passes(struct garbage_collector *collector)
 
 /* ---- the census ---- */
 
-/* Notes the sessions that keep the list's garbage. Returns true if all of it is still kept. */
-static bool note_keepers(struct garbage_collector *collector, const struct garbage_pass *pass)
+static bool is_all_kept(const struct garbage_pass *pass)
 {
-    size_t count, kept = 0;
-    const struct census_list *open = census_lists(collector->face.census, &count);
-    for (size_t i = 0; i < pass->kept_count; i++) {
-        bool is_kept = false;
-        for (size_t j = 0; j < count; j++) {
-            if (!census_list_keeps(&open[j], &pass->kept[i].file, pass->kept[i].versions))
-                continue;
-            map_put(&collector->keeping, slice_of(&open[j].id.session, SESSION_SIZE), collector);
-            is_kept = true;
-        }
-        kept += is_kept;
-    }
-    return kept == pass->kept_count;
+    for (size_t i = 0; i < pass->kept_count; i++)
+        if (!census_keeps(pass->census, &pass->kept[i].file, pass->kept[i].versions))
+            return false;
+    return true;
 }
 
 static void ask_census(struct garbage_collector *collector)
@@ -176,10 +165,9 @@ static void census_on_read(struct census_wait *wait, int error)
         collector->census_state = CENSUS_OUTDATED;
         return;
     }
-    map_free(&collector->keeping);
     MAP_VALUES (struct stored_list, list, &collector->lists) {
         if (list->state == LIST_QUEUED || list->state == LIST_IN_PASS ||
-            (list->state == LIST_KEPT && note_keepers(collector, &list->pass)))
+            (list->state == LIST_KEPT && is_all_kept(&list->pass)))
             continue;
         if (!census_covers(collector->face.census, list->found_ns) ||
             list->idle_tick > collector->tick) {
@@ -231,10 +219,8 @@ static void ask_about_sessions(struct garbage_collector *collector)
     const struct census_list *open = census_lists(collector->face.census, &count);
     for (size_t i = 0; i < count; i++) {
         const struct session *session = &open[i].id.session;
-        bool matters = op_none(&open[i].version) ||
-                       map_get(&collector->keeping, slice_of(session, SESSION_SIZE)) != NULL;
         if ((i > 0 && session_compare(&open[i - 1].id.session, session) == 0) ||
-            (!matters && collector->tick % SESSION_TICKS != 0))
+            collector->node.is_alive(collector->node.arg, session))
             continue;
         struct toystore_request request = {.type = TOYSTORE_ENDED,
                                            .op = op_to_public((struct op_id){.session = *session})};
@@ -319,14 +305,13 @@ static void collector_on_tick(void *arg)
 /* ---- entry points ---- */
 
 struct garbage_collector *garbage_collector_new(const struct store_face *face,
-                                                bool (*is_first)(void *arg), void *arg)
+                                                struct collector_node node)
 {
     struct garbage_collector *collector = base_alloc(sizeof *collector);
     struct fs_config config = {.face = *face, .guest = true};
     config.face.census = NULL;
     config.face.leftovers = NULL; /* what fails stays in its list */
-    *collector = (struct garbage_collector){
-        .face = *face, .fs = fs_new(&config), .is_first = is_first, .arg = arg};
+    *collector = (struct garbage_collector){.face = *face, .fs = fs_new(&config), .node = node};
     collector->reader = (struct list_reader){.face = &collector->face,
                                              .prefix = KEY_GARBAGE_LISTS,
                                              .on_list = reader_on_list,
@@ -349,7 +334,6 @@ void garbage_collector_free(struct garbage_collector *collector)
         list_free(list);
     forget_lists(collector, UINT64_MAX);
     map_free(&collector->lists);
-    map_free(&collector->keeping);
     free(collector);
 }
 

@@ -6,10 +6,19 @@
 
 #include "fs/core/store/store_face.h"
 
+struct session;
+
+/* What the collector's node knows from gossip. */
+struct collector_node {
+    bool (*is_first)(void *arg);                                /* of the live storage nodes */
+    bool (*is_alive)(void *arg, const struct session *session); /* see retire_session_lives() */
+    void *arg;
+};
+
 /* `face` must have a census. The collector starts nothing while face->leftovers shows that the
  * process is about to end. */
 struct garbage_collector *garbage_collector_new(const struct store_face *face,
-                                                bool (*is_first)(void *arg), void *arg);
+                                                struct collector_node node);
 /* Call this when the store answers no more requests, and before open_census_free(). Accepts NULL.
  */
 void garbage_collector_free(struct garbage_collector *collector);

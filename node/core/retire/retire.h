@@ -73,6 +73,8 @@ void retire_sweep_again(struct core *core);
 void session_renew(struct core *core, const struct session *old);
 /* A chunk is going to be stored under this session, or a lock taken. */
 void session_stores(struct core *core, const struct session *session);
+/* Returns true if a member that is not known to be dead has the session. */
+bool retire_session_lives(const struct core *core, const struct session *session);
 /* Returns true if this process uses the session, or has used it earlier. */
 bool session_is_own(const struct core *core, const struct session *session);
 /* On a storage node, records the sessions that the next start must retire. */

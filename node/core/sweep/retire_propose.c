@@ -151,8 +151,7 @@ static void put(struct core *core, struct retiring *retiring)
     ask(core, &request, NULL, put_done, retiring->handle);
 }
 
-/* It has come back meanwhile, and was not dead. */
-static bool lives(const struct core *core, const struct session *session)
+bool retire_session_lives(const struct core *core, const struct session *session)
 {
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
@@ -171,7 +170,8 @@ void retire_propose(struct core *core)
         struct retiring *retiring = container_of(link, struct retiring, link);
         if (retiring->asked)
             continue;
-        if (retire_noted(core, &retiring->session) || lives(core, &retiring->session))
+        if (retire_noted(core, &retiring->session) ||
+            retire_session_lives(core, &retiring->session))
             forget(core, retiring);
         else if (retiring->at_us <= core->now_us)
             put(core, retiring);

@@ -66,6 +66,12 @@ static bool is_first(void *arg)
     return true;
 }
 
+static bool is_alive(void *arg, const struct session *session)
+{
+    (void)arg;
+    return session->bytes[0] != store.ended;
+}
+
 static int begin(void **state)
 {
     (void)state;
@@ -75,7 +81,8 @@ static int begin(void **state)
     process_start(&holder, 1, false);
     process_start(&deleter, 2, false);
     process_start(&node, 3, false);
-    collector = garbage_collector_new(&node.face, is_first, NULL);
+    collector =
+        garbage_collector_new(&node.face, (struct collector_node){is_first, is_alive, NULL});
     fill(old_data, SIZE, 1);
     fill(new_data, SIZE, 1000);
     write_large(deleter.fs, "f", old_data, SIZE);
@@ -332,7 +339,8 @@ static void a_new_collector_knows_no_figure_until_it_has_read_the_lists(void **s
     remove_file("f");
     pass_ms(FREED_MS);
     garbage_collector_free(collector);
-    collector = garbage_collector_new(&node.face, is_first, NULL);
+    collector =
+        garbage_collector_new(&node.face, (struct collector_node){is_first, is_alive, NULL});
     pass_ms(2000);
     assert_false(garbage_collector_kept_bytes(collector, &bytes));
     pass_ms(FREED_MS);
