@@ -42,6 +42,20 @@ prints old get changed/deleted
 says 0 "" snapshot --release "$(undo_time)"
 wait_for 30 keeps 1 || fail "the release leaves $(instant_snapshots) snapshots"
 
+# ---- a passing obstacle to that snapshot is waited out, and both commands report a lasting one ----
+late retried
+upstream=$relay hook "touch refused; false" .toystore/config/trash '' # a request for a snapshot has no key
+says 0 "to undo this" --node "$relay" rm -r retried
+[ -e "$work/refused" ] || fail "no snapshot was refused"
+says 0 "" undelete retried
+has_late_changes retried
+late missed
+HOOK_ERROR="a disk is full" upstream=$relay hook false .toystore/config/trash ''
+says 0 "the undo lacks any changes after the snapshot" --node "$relay" rm -r missed
+trash_is_empty || fail "the tree is not freed without its second snapshot"
+says 0 "could not keep a second snapshot" undelete missed
+prints old get missed/sub/rewritten
+
 # ---- a single file has no second snapshot, so the command warns ----
 echo old >"$m/single"
 hook "echo new >$m/single" .toystore/config/history single
