@@ -10,7 +10,10 @@
 
 #define MS UINT64_C(1000000)
 
-enum { PARKED_LISTS_STAY_MS = 5000 }; /* longer than a listing, which could miss both sets */
+enum {
+    PARKED_LISTS_STAY_MS = 5000, /* longer than a listing, which could miss both sets */
+    REWRITE_TICKS = 120
+};
 
 /* How a list differs from its record. A bit stays clear while a put that covers it is in flight. */
 enum { HAS_GAINED = 1, HAS_LOST = 2 };
@@ -41,7 +44,7 @@ struct announcer {
     struct toystore_op owner;
     struct parked_lists parked;
     bool must_signal;
-    uint64_t timer;
+    uint64_t timer, ticks;
 };
 
 static void announcer_on_tick(void *arg);
@@ -299,10 +302,14 @@ static void step(struct announcer *announcer, uint64_t until_ns)
         keep_ticking(announcer);
 }
 
+/* Lists are rewritten in turn, because replicas that were restored may have an outdated one. */
 static void announcer_on_tick(void *arg)
 {
     struct announcer *announcer = arg;
     announcer->timer = 0;
+    if (++announcer->ticks % REWRITE_TICKS == 0 && announcer->list_count > 0)
+        announcer->lists[announcer->ticks / REWRITE_TICKS % announcer->list_count]->unsent |=
+            HAS_GAINED;
     step(announcer, now_ns(announcer));
 }
 

@@ -289,6 +289,21 @@ static void an_unreadable_list_frees_nothing(void **state)
     assert_int_equal(count_of(CHUNKS_ROOM), 0);
 }
 
+static void a_list_that_the_replicas_have_lost_returns(void **state)
+{
+    (void)state;
+    uint64_t handle = open_file(holder.fs, "f", O_RDONLY);
+    pass_ms(FREED_MS);
+    double_set(&store.versions,
+               slice_str(KEY_OPEN_LISTS "0100000000000000000000000000000000000000"), NULL);
+    assert_int_equal(count_of(KEY_OPEN_LISTS), 0);
+    pass_ms(60000);
+    remove_file("f");
+    pass_ms(LONG_MS);
+    assert_int_equal(read_at(handle, 0, old_data), 0);
+    close_and_expect_chunks(handle, 0);
+}
+
 /* ---- the end of a session ---- */
 
 static void a_mount_that_was_declared_dead_gets_an_error(void **state)
@@ -398,22 +413,24 @@ static void many_open_files_cost_few_requests(void **state)
         write_large(deleter.fs, name_of(i), old_data, ONE_CHUNK);
         handles[i] = open_file(holder.fs, name_of(i), O_RDONLY);
     }
-    pass_ms(LONG_MS);
+    pass_ms(FREED_MS);
     assert_in_range(holder.requests, 3, 6); /* three lists, in at most two ticks */
     holder.requests = 0;
+    uint64_t began_ns = store.now_ns;
     for (size_t i = 0; i < COUNT; i++)
         remove_file(name_of(i));
     pass_ms(LONG_MS);
     assert_int_equal(kept_bytes(), (uint64_t)COUNT * ONE_CHUNK);
     for (size_t i = 0; i < COUNT; i++)
         assert_int_equal(read_at(handles[i], 0, old_data), 0);
-    assert_int_equal(holder.requests, 0);
+    assert_in_range(holder.requests, 1, (store.now_ns - began_ns) / 60000000000 + 1);
     assert_in_range(deleter.requests, 1, 40);
+    holder.requests = 0;
     for (size_t i = 1; i < COUNT; i++)
         release(holder.fs, handles[i]);
     remove_file("f");
     close_and_expect_chunks(handles[0], 0);
-    assert_in_range(holder.requests, 3, 6);
+    assert_in_range(holder.requests, 3, 7);
 }
 
 static void a_file_that_keeps_changing_is_announced_once(void **state)
@@ -442,6 +459,7 @@ int main(void)
         TEST(an_outdated_writer_continues_with_the_last_version),
         TEST(the_announcement_wins_after_an_outage),
         TEST(an_unreadable_list_frees_nothing),
+        TEST(a_list_that_the_replicas_have_lost_returns),
         TEST(a_mount_that_was_declared_dead_gets_an_error),
         TEST(parked_files_outlive_the_session),
         TEST(a_new_collector_knows_no_figure_until_it_has_read_the_lists),
