@@ -12,6 +12,7 @@ fs_names = [
   'core/content/publish_anew.c',
   'core/content/publish_appends.c',
   'core/content/publish_chunks.c',
+  'core/content/publish_failure.c',
   'core/content/publish_firm.c',
   'core/content/publish_name.c',
   'core/content/publish_pages.c',

@@ -149,7 +149,8 @@ static void trim_cache(struct segment_cache *cache)
 
 void segment_passed(struct fs *fs, struct segment *segment)
 {
-    if (!list_linked(&segment->cached) || segment->cached_bytes != &fs->chunks->memory->passing.bytes)
+    if (!list_linked(&segment->cached) ||
+        segment->cached_bytes != &fs->chunks->memory->passing.bytes)
         return;
     uncache(segment);
     segment_forget(segment);
@@ -254,7 +255,7 @@ static void sent(void *arg, const struct toystore_result *result)
         if (segment->page)
             segment_forget(segment);
     } else if (send->outbox->failed == 0 &&
-               error != -ENOSPC) { /* content/publish.c tells of a full disk */
+               error != -ENOSPC) { /* a failed publication reports a full disk */
         fs_log(fs, 1, "a chunk could not be stored: %s %s", toystore_status_word(result->status),
                result->message ? result->message : "");
     }

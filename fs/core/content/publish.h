@@ -195,6 +195,9 @@ publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
 publish_step_fn publish_end_unlinked;
 /* Applies the frozen changes to the target, which is a copy of the base. */
 void publish_replay(struct publication *publication);
+/* Handles a failed publication. Returns true if its changes are dropped, and false if they are kept
+ * for a later one. */
+bool publish_fail(struct publication *publication, int error);
 /* The callback of a load: continues with REBASE, or ends with the error. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
