@@ -7,7 +7,8 @@
 
 #include <stdlib.h>
 
-/* The writer of a record frees the chunks of the previous version after a pause for readers. */
+/* The writer of a record frees the chunks of the previous version after a pause for readers. If it
+ * needs longer than this, they are suspects, which must then last (suspects.c). */
 #define RECLAIM_US (6 * 1000000ULL)
 
 static const char *const prefixes[STREAMS] = {[STREAM_OF_RECORDS] = KEY_FILES,

@@ -1,15 +1,22 @@
 /* names: the first half of a pass, which reads every directory entry. An inline file is checked at
  * once, and takes no memory. A directory becomes an edge of the graph (directories.c). A name that
- * needs a file record or a copy becomes a reference, for the second half (files.c). */
+ * needs a file record or a copy becomes a reference, for the second half (files.c).
+ *
+ * It also reads the garbage lists, whose pages and chunks are not leaked (PROTOCOL 28). An item
+ * leaves its list only after they are deleted, so the lists must be read before the chunks. */
 #include "core/check/check_priv.h"
 
+#include "rules/open_files.h"
 #include "rules/rename_intent.h"
 #include "rules/sibling_name.h"
 
-/* All keys that are not internal. '0' follows '/'. */
+/* All keys that are not internal, and the garbage lists. '0' follows '/'. */
 static const struct {
     const char *from, *to;
-} ranges[] = {{"", KEY_RESERVED "/"}, {KEY_DIRS, KEY_RESERVED "/dirs0"}, {KEY_RESERVED "0", ""}};
+} ranges[] = {{"", KEY_RESERVED "/"},
+              {KEY_DIRS, KEY_RESERVED "/dirs0"},
+              {KEY_RESERVED "0", ""},
+              {KEY_GARBAGE_LISTS, KEY_RECLAIM "garbage0"}};
 
 /* An old version of a directory that can be followed only once its value has been fetched. In
  * SORTER_COPIED_DIRECTORIES, the key of its entry follows. */
@@ -159,6 +166,33 @@ static void check_entry(struct core *core, struct check *check, struct arena *ar
                                              .views = views});
 }
 
+/* ---- one garbage list ---- */
+
+static void note_garbage(struct check *check, const char *prefix, const struct op_id *file,
+                         struct wire_list names)
+{
+    struct cursor cursor = cursor_of(names.items);
+    char text[PART_KEY_SIZE_MAX];
+    struct op_id name;
+    for (uint32_t i = 0; i < names.count && wire_get_OPID(&cursor, &name); i++)
+        suspects_note_referenced(check, slice_public(key_part(text, prefix, file, &name)));
+}
+
+/* The collector cannot free what a malformed list names either, so that is leaked. */
+static void read_garbage_list(struct check *check, const struct record *record)
+{
+    struct garbage_list list;
+    struct garbage_item item;
+    if (!record->has_register || record->reg.version.kind == TOYSTORE_TOMBSTONE ||
+        !garbage_list_decode(record->reg.version.value, &list))
+        return;
+    struct cursor cursor = cursor_of(list.files.items);
+    for (uint32_t i = 0; i < list.files.count && garbage_item_read(&cursor, &item); i++) {
+        note_garbage(check, KEY_CHUNKS, &item.file, item.chunks);
+        note_garbage(check, KEY_PAGES, &item.file, item.pages);
+    }
+}
+
 /* ---- all entries ---- */
 
 static void take_key(struct core *core, struct check *check, struct slice key)
@@ -166,7 +200,9 @@ static void take_key(struct core *core, struct check *check, struct slice key)
     struct arena arena = {0};
     struct scanned scanned;
     stream_take(core, check, STREAM_OF_NAMES, &arena, key, &scanned);
-    if (!key_has_prefix(key, KEY_DIRS) || key_parent(key).size >= strlen(KEY_DIRS))
+    if (key_has_prefix(key, KEY_GARBAGE_LISTS))
+        read_garbage_list(check, &scanned.record);
+    else if (!key_has_prefix(key, KEY_DIRS) || key_parent(key).size >= strlen(KEY_DIRS))
         check_entry(core, check, &arena, &scanned);
     else if (scanned.record.has_register && scanned.record.reg.version.kind != TOYSTORE_TOMBSTONE)
         directories_note_location(check, key, &scanned.record.reg.version);

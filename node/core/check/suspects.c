@@ -15,11 +15,13 @@ static_assert(NAMELESS_SETTLE_MS > 2 * FILE_NAME_LATE_MS,
               "a name that is not late in a mount, nor in its backlog, must precede any repair");
 
 /* How long a state must last, because correct writers pass through it: a put is acknowledged before
- * its last replica has it, and a record stays for up to 15 s after its last name. */
+ * its last replica has it, and a record stays for up to 15 s after its last name. Garbage becomes a
+ * suspect 6 s after it was made, and may need 8 s to be deleted or listed (PROTOCOL 28). */
 static const int settle_ms[CHECK_KINDS] = {[CHECK_DEGRADED] = 5000,
                                            [CHECK_WRONG_LINKS] = 20000,
                                            [CHECK_UNREACHABLE_FILE] = NAMELESS_SETTLE_MS,
-                                           [CHECK_UNREACHABLE_DIRECTORY] = 20000};
+                                           [CHECK_UNREACHABLE_DIRECTORY] = 20000,
+                                           [CHECK_UNREFERENCED] = 4000};
 
 /* ---- records ----
  *
