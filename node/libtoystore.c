@@ -124,6 +124,11 @@ static bool is_alive(void *node, const struct session *session)
     return node_knows_session(node, session);
 }
 
+static bool read_kept_bytes(void *collector, uint64_t *ret)
+{
+    return garbage_collector_kept_bytes(collector, ret);
+}
+
 /* Creates what the file systems of the process share. */
 static void start_file_layer(struct toystore *node)
 {
@@ -136,6 +141,7 @@ static void start_file_layer(struct toystore *node)
     if (node_facts(node).is_storing)
         node->collector = 
             garbage_collector_new(&face, (struct collector_node){is_first, is_alive, node});
+    node_set_kept_bytes(node, read_kept_bytes, node->collector);
 }
 
 /* ---- beginning and end ---- */

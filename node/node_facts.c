@@ -46,3 +46,8 @@ void node_set_lock_report(struct toystore *node,
 {
     report_set_locks(driver_core(node->driver), write, arg);
 }
+
+void node_set_kept_bytes(struct toystore *node, bool (*read)(void *arg, uint64_t *ret), void *arg)
+{
+    report_set_kept_bytes(driver_core(node->driver), read, arg);
+}

@@ -72,6 +72,8 @@ static void add_verdict(struct metrics_page *page, const struct cluster_view *vi
     ADD_OPTIONAL_GAUGE(
         page, "cluster_rebalance_advancing", advancing,
         "During a rebalance or recovery, 1 if it has advanced within the last minute.");
+    ADD_OPTIONAL_GAUGE(page, "cluster_open_bytes_kept", verdict->open_bytes_kept,
+                       "Deleted data that only open files keep.");
     add_warnings(page, verdict->warnings);
 }
 

@@ -24,6 +24,16 @@ static int percent_full(const struct judgement *judgement)
     return fullest;
 }
 
+/* While the first storage node changes, two may collect garbage. Each counts all of it. */
+static struct optional_u64 open_bytes_kept(const struct judgement *judgement)
+{
+    struct optional_u64 most = {0};
+    FOR_ANSWERED (member, judgement)
+        if (member->status->collector != NULL)
+            most = known_u64(max_u64(most.value, member->status->collector->open_bytes_kept));
+    return most;
+}
+
 /* Counts the nodes of the live layouts that are dead, or have not answered. */
 static size_t count_absent(const struct judgement *judgement)
 {
@@ -228,6 +238,7 @@ void write_summary(struct judgement *judgement)
     report->copies = roles.data_copies;
     if (full >= 0)
         report->percent_full = known_u64((unsigned)full);
+    report->open_bytes_kept = open_bytes_kept(judgement);
     report->last_check = describe_last_check(judgement->arena, judgement->checked);
     if (roles.data < nodes) {
         report->witnesses = arena_alloc(judgement->arena, sizeof *report->witnesses);

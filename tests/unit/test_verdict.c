@@ -225,6 +225,20 @@ static void a_removal_without_progress_is_a_warning(void **state)
     assert_true(json_is_null(json_object_get(report_source(verdict.report), "trash")));
 }
 
+static void data_that_open_files_keep_is_no_warning(void **state)
+{
+    (void)state;
+    expect("well");
+    assert_true(json_is_null(json_object_get(report_source(verdict.report), "open_bytes_kept")));
+    json_object_set_new(report_of("n2"), "collector", json_pack("{s:i}", "open_bytes_kept", 0));
+    expect("well");
+    assert_int_equal(field_or(verdict.report->open_bytes_kept, 1), 0);
+    json_object_set_new(report_of("n2"), "collector", json_pack("{s:i}", "open_bytes_kept", 700));
+    json_object_set_new(report_of("n3"), "collector", json_pack("{s:i}", "open_bytes_kept", 500));
+    expect("well");
+    assert_int_equal(field_or(verdict.report->open_bytes_kept, 0), 700);
+}
+
 static void only_the_older_members_are_to_be_restarted(void **state)
 {
     (void)state;
@@ -734,6 +748,7 @@ int main(void)
         TEST(a_bad_survey_is_never_well),
         TEST(unknown_records_are_read_again),
         TEST(a_removal_without_progress_is_a_warning),
+        TEST(data_that_open_files_keep_is_no_warning),
         TEST(only_the_older_members_are_to_be_restarted),
         TEST(work_is_routine_only_if_all_nodes_have_measured_it),
         TEST(a_rebalance_with_an_older_node_has_no_figures),

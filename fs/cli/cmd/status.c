@@ -7,6 +7,7 @@
 #include "cli/rebalance_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
+#include "client/size.h"
 #include "client/waiting.h"
 #include "base/clock.h"
 #include "base/utf8.h"
@@ -23,7 +24,8 @@ static void print_report(const struct health *health)
     const json_t *troubles = json_object_get(report, FIELD_KEY(status_report, troubles));
     for (size_t i = 0; i < json_array_size(troubles); i++)
         json_object_del(json_array_get(troubles, i), FIELD_KEY(trouble_info, remedy));
-    json_object_del(report, FIELD_KEY(status_report, transfer)); /* see print_progress() */
+    json_object_del(report, FIELD_KEY(status_report, transfer));  /* see print_progress() */
+    json_object_del(report, FIELD_KEY(status_report, collector)); /* see print_ages() */
     render_value(report);
 }
 
@@ -47,6 +49,7 @@ static void show_first_counts(const struct health *health, const struct cli *cli
 
 static void print_ages(const struct verdict_report *verdict)
 {
+    char size[SIZE_TEXT_SIZE];
     puts(quote_text(verdict->last_check.text));
     puts(quote_text(verdict->backup.job.text));
     if (!verdict->mirrors.is_known)
@@ -55,6 +58,9 @@ static void print_ages(const struct verdict_report *verdict)
         puts(quote_text(mirror->job.text));
     FOR_ITEMS (trash, verdict->trash)
         puts(quote_text(trash->text));
+    if (field_or(verdict->open_bytes_kept, 0) > 0)
+        printf("open files keep %s of deleted data; see toystore locks --open\n",
+               size_format(verdict->open_bytes_kept.value, size));
     output_flush();
 }
 

@@ -222,6 +222,16 @@ static void put_secrets(const struct secret_ids *secrets, struct arena *arena,
         text_list_add(arena, &status->secrets, "open");
 }
 
+static void put_collector(const struct reports *reports, struct arena *arena,
+                          struct status_report *status)
+{
+    uint64_t bytes;
+    if (reports->kept_bytes == NULL || !reports->kept_bytes(reports->kept_bytes_arg, &bytes))
+        return;
+    status->collector = arena_alloc(arena, sizeof *status->collector);
+    status->collector->open_bytes_kept = min_u64(bytes, INT64_MAX);
+}
+
 static void report_status(struct core *core, struct arena *arena, struct status_report *status)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
@@ -287,6 +297,7 @@ static void report_status(struct core *core, struct arena *arena, struct status_
     losses_report(core, status);
     lost_data_report(core, status);
     workload_report(core, arena, status);
+    put_collector(core->reports, arena, status);
     health_report(core, arena, status);
 }
 
@@ -382,6 +393,12 @@ void report_set_locks(struct core *core,
 {
     core->reports->locks = write;
     core->reports->locks_arg = arg;
+}
+
+void report_set_kept_bytes(struct core *core, bool (*read)(void *arg, uint64_t *ret), void *arg)
+{
+    core->reports->kept_bytes = read;
+    core->reports->kept_bytes_arg = arg;
 }
 
 static bool write_report(struct core *core, struct arena *arena, struct slice what,

@@ -29,6 +29,8 @@ struct reports {
     struct secret_ids secrets;
     void (*locks)(void *arg, struct slice from, struct buf *out); /* NULL: this is no mount */
     void *locks_arg;
+    bool (*kept_bytes)(void *arg, uint64_t *ret); /* NULL: this process has no garbage collector */
+    void *kept_bytes_arg;
 };
 struct reports *reports_new(void);
 void reports_free(struct reports *reports);
@@ -41,6 +43,9 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
 /* Lets a mount supply the report "locks". `write` must not call into the node. */
 void report_set_locks(struct core *core,
                       void (*write)(void *arg, struct slice from, struct buf *out), void *arg);
+/* Lets the garbage collector supply the bytes that only open files keep, for the report "status".
+ * `read` returns false if they are unknown, and must not call into the node. */
+void report_set_kept_bytes(struct core *core, bool (*read)(void *arg, uint64_t *ret), void *arg);
 /* REPORT. */
 void report_handle(struct core *core, const struct rpc_request *request);
 /* "stat": asks every owner of the key what it keeps, answers when all have, or their time is up. */
