@@ -45,6 +45,7 @@ struct cli {
     const char *compress; /* class --compress */
     const char *snapshots; /* class --snapshots */
     bool rewrite;         /* class --rewrite */
+    bool open;            /* locks --open */
     bool physical;        /* du --physical */
     struct {
         const char *last, *since;

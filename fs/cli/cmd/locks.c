@@ -1,10 +1,12 @@
-/* `toystore locks` lists file locks with the mounts that hold them or wait for them. */
+/* `toystore locks` lists file locks with the mounts that hold them or wait for them. With
+ * --open, it lists the deleted and replaced files whose data is kept because they are open. */
 #include "base/output.h"
 #include "cli/cli.h"
 #include "cli/json_names.h"
 #include "cli/locks/survey.h"
 #include "cli/render.h"
 #include "client/lookup.h"
+#include "client/real_path.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -102,9 +104,16 @@ static void add_mount(json_t *item, const struct holder *holder)
     set_name(item, "holder", holder_word(holder));
 }
 
+static void add_member(json_t *item, const struct holder *holder)
+{
+    set_name(item, "member", holder ? holder->member->name : NULL);
+    set_name(item, "id", holder ? holder->member->id : NULL);
+    set_name(item, "address", holder ? holder->member->address : NULL);
+    add_mount(item, holder);
+}
+
 static json_t *describe(const struct locked_file *file, const struct lock_row *row)
 {
-    const struct holder *holder = row->holder;
     json_t *item = json_object();
     set_name(item, "path", file->path);
     json_object_set_new(item, "inode",
@@ -114,10 +123,7 @@ static json_t *describe(const struct locked_file *file, const struct lock_row *r
                                                      : json_boolean(file->place == PLACE_UNLINKED));
     add_lock(item, row);
     json_object_set_new(item, "pid", number_or_null(row->lock.pid != 0, row->lock.pid));
-    set_name(item, "member", holder ? holder->member->name : NULL);
-    set_name(item, "id", holder ? holder->member->id : NULL);
-    set_name(item, "address", holder ? holder->member->address : NULL);
-    add_mount(item, holder);
+    add_member(item, row->holder);
     return item;
 }
 
@@ -192,25 +198,140 @@ static json_t *list_locks(struct lock_survey *survey, bool as_json)
     return list;
 }
 
-static int print_locks(struct lock_survey *survey, bool as_json)
+/* ---- the listing of open files ---- */
+
+static const char *last_name(const struct kept_file *kept)
 {
-    json_t *list = list_locks(survey, as_json);
+    return path_last_name(kept->path ? kept->path : kept->key);
+}
+
+static json_t *describe_kept(const struct kept_file *kept)
+{
+    json_t *item = json_object();
+    set_name(item, "path", kept->path);
+    set_name(item, "name", last_name(kept));
+    json_object_set_new(item, "inode",
+                        json_sprintf("%llu", (unsigned long long)ino_of(&kept->file)));
+    json_object_set_new(item, "unlinked",
+                        kept->is_unlinked.is_known ? json_boolean(kept->is_unlinked.value)
+                                                   : json_pack("n"));
+    json_object_set_new(item, "bytes", json_integer((json_int_t)kept->bytes));
+    add_member(item, kept->holder);
+    return item;
+}
+
+static json_t *kept_line(struct arena *arena, const struct kept_file *kept)
+{
+    json_t *line = json_object();
+    set_name(line, "member", kept->holder ? kept->holder->member->name : NULL);
+    add_mount(line, kept->holder);
+    json_object_set_new(line, "bytes", json_integer((json_int_t)kept->bytes));
+    unsigned long long inode = ino_of(&kept->file);
+    const char *name = kept->path             ? kept->path
+                       : kept->key[0] != '\0' ? arena_format(arena, ".../%s", last_name(kept))
+                                              : arena_format(arena, "(inode %llu)", inode);
+    const char *suffix = !kept->is_unlinked.is_known ? ""
+                         : kept->is_unlinked.value   ? " (deleted)"
+                                                     : " (old version)";
+    json_names_set(line, "path", slice_str(arena_format(arena, "%s%s", name, suffix)));
+    return line;
+}
+
+static int compare_kept(const void *left, const void *right)
+{
+    const struct kept_file *a = left, *b = right;
+    int order = path_compare(a->path ? a->path : a->key, b->path ? b->path : b->key);
+    if (order == 0)
+        order = strcmp(a->holder ? a->holder->member->name : "",
+                       b->holder ? b->holder->member->name : "");
+    return order != 0 ? order : compare_u64(ino_of(&a->file), ino_of(&b->file));
+}
+
+/* Lists the files at or below `top`. A file whose path is unknown may have been there. */
+static json_t *list_kept(struct lock_survey *survey, const char *top, bool as_json)
+{
+    struct kept_file *files = base_alloc((survey->kept.count + 1) * sizeof *files);
+    json_t *list = json_array();
+    size_t count = 0, without_holder = 0;
+    MAP_VALUES (const struct kept_file, kept, &survey->kept)
+        if (kept->path == NULL || path_is_within(kept->path, top))
+            files[count++] = *kept;
+    qsort(files, count, sizeof *files, compare_kept);
+    for (const struct kept_file *kept = files; kept < files + count; kept++) {
+        json_array_append_new(list,
+                              as_json ? describe_kept(kept) : kept_line(&survey->arena, kept));
+        without_holder += kept->holder == NULL;
+    }
+    if (without_holder > 0)
+        survey_note_gap(survey,
+                        "the mount of %zu open files is unknown: it is in a handover, or has "
+                        "ended, and their data is then freed",
+                        without_holder);
+    free(files);
+    return list;
+}
+
+/* ---- the command ---- */
+
+/* Prints and frees `list`, which has the name `key` in JSON. Returns the exit status. */
+static int print_list(struct lock_survey *survey, json_t *list, const char *key,
+                      const char *if_empty, bool as_json)
+{
     bool is_complete = survey->gaps.count == 0;
     if (as_json) {
         json_t *all = json_pack("{sbsosO}", "complete", is_complete, "missing",
-                                REPORT_TO_JSON(TEXT_list, &survey->gaps), "locks", list);
+                                REPORT_TO_JSON(TEXT_list, &survey->gaps), key, list);
         json_names_print(all, 0);
         json_decref(all);
     } else if (json_array_size(list) > 0) {
         render_value(list);
     } else if (is_complete) {
-        client_say("no locks");
+        client_say("%s", if_empty);
     }
     json_decref(list);
     output_flush();
     FOR_ITEMS (gap, survey->gaps)
         client_say("the list may be incomplete: %s", *gap);
     return is_complete ? EXIT_DONE : EXIT_NO_QUORUM;
+}
+
+static int show_locks(struct lock_survey *survey, const char *path, bool as_json)
+{
+    int status = run_survey(survey, path);
+    if (status != EXIT_DONE)
+        return status;
+    return print_list(survey, list_locks(survey, as_json), "locks", "no locks", as_json);
+}
+
+/* Finds the path without symbolic links, which the caller frees. The file need not exist. Returns
+ * the exit status. */
+static int resolve_deleted(struct lock_survey *survey, const char *path, char **ret)
+{
+    struct reply reply = {0};
+    char *real, *inside = path_join(path, "*"); /* real_path() follows no link at the end */
+    int error = real_path(&survey->io, inside, &reply, &real);
+    if (error < 0)
+        client_complain(path, error == -ENOENT ? "a symbolic link in it is absolute or loops"
+                                               : reply.why);
+    *ret = error == 0 ? base_string(path_parent(real)) : NULL;
+    reply_clear(&reply);
+    free(inside);
+    free(real);
+    return error == 0 ? EXIT_DONE : error == -ENOENT ? EXIT_NO : EXIT_NO_QUORUM;
+}
+
+static int show_kept(struct lock_survey *survey, const char *path, bool as_json)
+{
+    char *top;
+    int status = resolve_deleted(survey, path != NULL ? path : "", &top);
+    if (status != EXIT_DONE)
+        return status;
+    survey_read_kept(survey);
+    survey_ask_keepers(survey);
+    survey_find_kept_paths(survey);
+    json_t *list = list_kept(survey, top, as_json);
+    free(top);
+    return print_list(survey, list, "files", "no open file keeps deleted data", as_json);
 }
 
 int run_locks(struct cli *cli)
@@ -221,9 +342,9 @@ int run_locks(struct cli *cli)
     remote_be_strict(client->remote);
     struct lock_survey survey = {.client = client,
                                  .io = {.remote = client->remote, .vfs = lookup_vfs_open(client)}};
-    int status = run_survey(&survey, cli->argc > 1 ? cli->argv[1] : NULL);
-    if (status == EXIT_DONE)
-        status = print_locks(&survey, cli->json);
+    const char *path = cli->argc > 1 ? cli->argv[1] : NULL;
+    int status =
+        cli->open ? show_kept(&survey, path, cli->json) : show_locks(&survey, path, cli->json);
     store_io_close(&survey.io);
     survey_free(&survey);
     return status;

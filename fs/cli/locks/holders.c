@@ -15,7 +15,7 @@ enum { ASK_MS = 30000 };
 
 struct question {
     struct holder *holder;
-    const char *only;
+    const char *only; /* see struct lock_survey; NULL: no locks are wanted */
 };
 
 /* ---- in a child process, whose exit frees the reports ---- */
@@ -54,13 +54,26 @@ static int ask_holder(const void *arg)
     struct holder_answer answer = {0};
     struct buf text = {0};
     add_mount_point(&client, &answer);
-    int status = add_files(&client, question->only, &answer);
+    int status = question->only ? add_files(&client, question->only, &answer) : EXIT_DONE;
     REPORT_ENCODE(holder_answer, &text, &answer);
     fwrite(buf_slice(&text).data, 1, text.size, stdout);
     return status;
 }
 
 /* ---- asking ---- */
+
+static void read_holders(struct lock_survey *survey, struct map *by_session)
+{
+    if (survey->io.state != STORE_IO_DISCONNECTED && !roster_read(survey->client, &survey->roster))
+        survey_note_gap(survey, "the node has not listed its members");
+    if (*remote_error(survey->io.remote) != '\0')
+        survey->io.state = STORE_IO_DISCONNECTED;
+    survey->holders = base_alloc((survey->roster.count + 1) * sizeof *survey->holders);
+    for (size_t i = 0; i < survey->roster.count; i++) {
+        survey->holders[i].member = &survey->roster.members[i];
+        map_put(by_session, slice_str(survey->roster.members[i].session), &survey->holders[i]);
+    }
+}
 
 static const char *session_text(const struct lock_entry *entry)
 {
@@ -85,7 +98,7 @@ static bool mark_holders(struct lock_survey *survey, const struct map *by_sessio
     return knows_all;
 }
 
-static void ask_holders(struct lock_survey *survey, bool asks_all)
+static void ask_holders(struct lock_survey *survey, bool asks_all, const char *only)
 {
     struct question *questions = base_alloc((survey->roster.count + 1) * sizeof *questions);
     struct jobs jobs = {0};
@@ -93,7 +106,7 @@ static void ask_holders(struct lock_survey *survey, bool asks_all)
         struct holder *holder = &survey->holders[i];
         if (holder->state == HOLDER_UNASKED && !asks_all)
             continue;
-        questions[jobs.count] = (struct question){holder, survey->only};
+        questions[jobs.count] = (struct question){holder, only};
         jobs_add(&jobs, holder->member->name, ask_holder, &questions[jobs.count]);
     }
     jobs_run(&jobs, ASK_MS);
@@ -165,16 +178,8 @@ static void take_entries(struct locked_file *file, const struct map *by_session)
 void survey_ask_holders(struct lock_survey *survey)
 {
     struct map by_session = {0};
-    if (survey->io.state != STORE_IO_DISCONNECTED && !roster_read(survey->client, &survey->roster))
-        survey_note_gap(survey, "the node has not listed its members");
-    if (*remote_error(survey->io.remote) != '\0')
-        survey->io.state = STORE_IO_DISCONNECTED;
-    survey->holders = base_alloc((survey->roster.count + 1) * sizeof *survey->holders);
-    for (size_t i = 0; i < survey->roster.count; i++) {
-        survey->holders[i].member = &survey->roster.members[i];
-        map_put(&by_session, slice_str(survey->roster.members[i].session), &survey->holders[i]);
-    }
-    ask_holders(survey, !mark_holders(survey, &by_session));
+    read_holders(survey, &by_session);
+    ask_holders(survey, !mark_holders(survey, &by_session), survey->only);
     for (size_t i = 0; i < survey->roster.count; i++) {
         const struct holder_answer *answer = survey->holders[i].answer;
         for (size_t k = 0; answer != NULL && k < answer->files.count; k++)
@@ -184,5 +189,19 @@ void survey_ask_holders(struct lock_survey *survey)
     {
         take_entries(entry->value, &by_session);
     }
+    map_free(&by_session);
+}
+
+void survey_ask_keepers(struct lock_survey *survey)
+{
+    struct map by_session = {0};
+    read_holders(survey, &by_session);
+    MAP_VALUES (struct kept_file, kept, &survey->kept) {
+        const char *session = quote_hex(slice_of(kept->session.bytes, SESSION_SIZE));
+        kept->holder = map_get(&by_session, slice_str(session));
+        if (kept->holder != NULL)
+            kept->holder->state = HOLDER_SILENT;
+    }
+    ask_holders(survey, false, NULL);
     map_free(&by_session);
 }

@@ -1,10 +1,11 @@
-/* Finds the paths of locked files.
+/* Finds the paths of locked files, and of open files that keep garbage.
  *
  * No index leads from a FILEID to a path. But a mount knows the keys of its open files and of the
  * directories above them, and the store leads from an outdated key to the current one. That costs a
  * few reads for each file. Only a file without such a hint needs a search of the tree, which is
  * short unless the user has named a directory. Without a quorum, the hints are used unchecked. */
 #include "cli/locks/survey.h"
+#include "client/lookup.h"
 #include "client/waiting.h"
 #include "client/walk.h"
 #include "vfs/vfs_handle.h"
@@ -51,6 +52,26 @@ static struct location locate(struct finder *finder, const struct toystore_op *i
     return found;
 }
 
+/* A prefix without a FILEID is the key at which its directory was created. Returns that path, or
+ * NULL if the directory is no longer there. */
+static char *original_path(struct finder *finder, struct slice prefix)
+{
+    struct lock_survey *survey = finder->survey;
+    struct lookup lookup = {0};
+    char *key = base_string(prefix), *path = path_of_key(finder, slice_str(key));
+    if (path == NULL || store_io_failed(&survey->io) ||
+        !lookup_run(survey->client, LOOKUP_DIRECTORY, path, &lookup) ||
+        strcmp(lookup.prefix, key) != 0) {
+        free(path);
+        path = NULL;
+    }
+    if (lookup.error == -EPIPE)
+        survey->io.state = STORE_IO_DISCONNECTED;
+    lookup_free(&lookup);
+    free(key);
+    return path;
+}
+
 static const char *path_of_prefix(struct finder *finder, struct slice prefix)
 {
     const struct lock_directory_info *hint = map_get(&finder->survey->directories, prefix);
@@ -58,18 +79,19 @@ static const char *path_of_prefix(struct finder *finder, struct slice prefix)
     struct toystore_op id;
     if (known != NULL)
         return known;
-    if (finder->depth == DEPTH_MAX ||
-        (!dirs_file(prefix, &id) && !survey_parse_id(slice_str(hint ? hint->id : ""), &id)))
+    if (finder->depth == DEPTH_MAX)
         return "";
     map_put(&finder->paths, prefix, base_alloc(1)); /* outdated hints can form a cycle */
     finder->depth++;
-    struct location found = locate(finder, &id, S_IFDIR, hint ? hint->key : slice_str(""));
+    char *path = dirs_file(prefix, &id) || survey_parse_id(slice_str(hint ? hint->id : ""), &id)
+                     ? locate(finder, &id, S_IFDIR, hint ? hint->key : slice_str("")).path
+                     : original_path(finder, prefix);
     finder->depth--;
-    if (found.path == NULL)
+    if (path == NULL)
         return "";
     free(map_get(&finder->paths, prefix));
-    map_put(&finder->paths, prefix, found.path);
-    return found.path;
+    map_put(&finder->paths, prefix, path);
+    return path;
 }
 
 /* Returns the path, which the caller frees, or NULL. `key` is followed by a NUL. */
@@ -164,5 +186,21 @@ void survey_find_paths(struct lock_survey *survey, const char *top)
         survey_note_gap(survey, "the paths of %zu locked files are unknown; %s", finder.unknown,
                         top != NULL ? "see toystore check"
                                     : "name a file, or a directory to search, such as /");
+    map_free_with_values(&finder.paths);
+}
+
+void survey_find_kept_paths(struct lock_survey *survey)
+{
+    struct finder finder = {.survey = survey};
+    MAP_VALUES (struct kept_file, kept, &survey->kept) {
+        struct location found = locate(&finder, &kept->file, S_IFREG, slice_str(kept->key));
+        if (found.path != NULL)
+            kept->path = arena_string(&survey->arena, slice_str(found.path));
+        if (!store_io_failed(&survey->io) && (found.error == 0 || found.error == -ENOENT))
+            kept->is_unlinked = known_bool(found.error == -ENOENT);
+        free(found.path);
+    }
+    if (survey->kept.count > 0 && store_io_failed(&survey->io))
+        survey_note_gap(survey, "the paths could not be checked against the store");
     map_free_with_values(&finder.paths);
 }

@@ -60,6 +60,7 @@ void survey_free(struct lock_survey *survey)
         free(survey->holders[i].failure);
     }
     map_free(&survey->files);
+    map_free(&survey->kept);
     map_free(&survey->directories);
     free(survey->holders);
     free(survey->roster.members);

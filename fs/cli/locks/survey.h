@@ -5,6 +5,9 @@
  *    which they know the files (holders.c).
  * 3. Those names are checked against the store, and turned into paths (paths.c).
  *
+ * With --open, the first step instead finds the garbage that open files keep (kept.c), and the
+ * others add the mounts and the paths.
+ *
  * No step changes a lock or recalls its delegation. A step that leaves something unknown calls
  * survey_note_gap(), and the others work with the rest. */
 #ifndef TOYSTORE_CLI_LOCKS_SURVEY_H
@@ -15,6 +18,7 @@
 #include "client/store_io.h"
 #include "fs/core/locks/table.h"
 #include "rules/key.h"
+#include "wire/messages.h"
 #include "fs/core/store/report_decode.h"
 
 /* What the child process that has asked a mount sends to the command. */
@@ -57,17 +61,29 @@ struct locked_file {
     char *path;
 };
 
+/* The garbage of one file that one session keeps. */
+struct kept_file {
+    struct toystore_op file;
+    struct session session;
+    uint64_t bytes;
+    const char *key;       /* of its last name, or "" */
+    struct holder *holder; /* NULL: unknown */
+    const char *path;      /* its current or last one; NULL: unknown */
+    struct optional_bool is_unlinked;
+};
+
 struct lock_survey {
     struct store_client *client;
     struct store_io io;
     char only[OP_TEXT_SIZE + 1]; /* the one file that was asked for, or "" */
     bool has_all_records;
     struct map files; /* by id */
+    struct map kept;  /* struct kept_file, by session and file */
     struct roster roster;
     struct holder *holders; /* in the order of the roster */
     struct map directories; /* the mounts' reports of directories, by key prefix */
     struct text_list gaps;  /* sentences */
-    struct arena arena;     /* of the gaps and the listing */
+    struct arena arena;     /* of the gaps, the kept files and the listing */
 };
 
 /* ---- survey.c ---- */
@@ -85,5 +101,12 @@ void survey_read_records(struct lock_survey *survey);
 void survey_ask_holders(struct lock_survey *survey);
 /* Finds the locked files' paths. `top` is the user's directory without symbolic links, or NULL. */
 void survey_find_paths(struct lock_survey *survey, const char *top);
+
+/* ---- the steps with --open ---- */
+void survey_read_kept(struct lock_survey *survey);
+/* Adds the item's bytes for each session that keeps it, according to the last census. */
+void survey_add_kept(struct lock_survey *survey, const struct garbage_item *item);
+void survey_ask_keepers(struct lock_survey *survey);
+void survey_find_kept_paths(struct lock_survey *survey);
 
 #endif

@@ -14,6 +14,7 @@ cli_tests = [
   'du',
   'locks_command',
   'locks_failures',
+  'locks_open',
   'log',
   'odd_names',
   'put_stream',
