@@ -27,6 +27,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/du_sums.c',
   'cmd/forget.c',
   'cmd/forget_clones.c',
+  'cmd/forget_garbage.c',
   'cmd/forget_moved.c',
   'cmd/forget_staged.c',
   'cmd/forget_trash.c',

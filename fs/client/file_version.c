@@ -87,7 +87,6 @@ bool file_record_at(struct store_client *client, const struct op_id *file, uint6
     if (!get(client, key_part(key, KEY_FILES, file, NULL), time_us, &answer, ret))
         return false;
     ret->record_op = op_from_public(answer.version.op);
-    ret->changed_us = answer.version.time_us;
     ret->attributes = answer.version.attributes;
     ret->attributes.file = op_to_public(*file);
     ret->is_upload = answer.is_upload;

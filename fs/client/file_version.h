@@ -19,7 +19,6 @@ struct file_version {
     struct hash128 fingerprint;            /* of the contents; see vfs/vfs_fingerprint.h */
     struct op_id name_op;   /* the version of the name; also of a deleted one, in the present */
     struct op_id record_op; /* the version of the file record; zero: the file has none */
-    uint64_t changed_us;    /* when that record was written */
     bool renamed;           /* absent now, and its tombstone says that the file has moved */
     struct op_id piece;     /* the last page of that record, or else its last chunk; zero: none */
     bool piece_is_page;

@@ -10,6 +10,7 @@
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
 #include "cli/cmd/forget_clones.h"
+#include "cli/cmd/forget_garbage.h"
 #include "cli/cmd/forget_moved.h"
 #include "cli/cmd/forget_staged.h"
 #include "cli/cmd/forget_trash.h"
@@ -21,7 +22,7 @@
 
 #define SECOND_US 1000000ull
 enum {
-    RECLAIM_S = 8,        /* a mount deletes the chunks that it has replaced within this time */
+    RECLAIM_S = 10,       /* a process deletes its garbage, or lists it, within this time */
     OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
     ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
     POLL_MS = 300,
@@ -53,10 +54,18 @@ struct forget {
     uint64_t survivor_us; /* the newest of them that still shows it after the erasure, or 0 */
 };
 
-static void wait_for_mounts(unsigned ms)
+/* Waits until the chunks that were replaced or deleted before this call have left the processes
+ * that did so, and the garbage lists. Returns the exit status; see garbage_await(). */
+static int wait_for_chunks(struct cli *cli, const struct forget *forget, const char *outcome)
 {
+    struct erased_files files = {.path = cli->argv[1],
+                                 .times_us = forget->times_us,
+                                 .time_count = forget->time_count,
+                                 .list = forget->list,
+                                 .count = forget->count};
     waiting_for("mounts to delete the file's old chunks");
-    waiting_sleep(ms);
+    waiting_sleep(RECLAIM_S * 1000);
+    return garbage_await(&cli->client, &files, outcome);
 }
 
 static struct forgotten *find(struct forget *forget, const struct op_id *id)
@@ -112,9 +121,6 @@ static bool add_file_with_record(struct cli *cli, struct forget *forget,
     if (now.state == VERSION_ABSENT) {
         forget->deleted[forget->deleted_count++] = *old;
     } else {
-        uint64_t age_us = stored->wall_us - min_u64(stored->wall_us, now.changed_us);
-        if (age_us < RECLAIM_S * SECOND_US)
-            wait_for_mounts((unsigned)((RECLAIM_S * SECOND_US - age_us + 999) / 1000));
         forget->stays = true;
         item.until_us = 0;
     }
@@ -366,8 +372,9 @@ static int erase(struct cli *cli, struct forget *forget)
                 stderr);
             break;
         }
-        wait_for_mounts(RECLAIM_S * 1000);
-        int status = settings_change(&cli->client, ask_purge_again, forget);
+        int status = wait_for_chunks(cli, forget, "the deleted file's data remains on the disks");
+        if (status == EXIT_DONE)
+            status = settings_change(&cli->client, ask_purge_again, forget);
         if (status != EXIT_DONE)
             return status;
     }
@@ -454,11 +461,13 @@ static int forget_collected(struct cli *cli, struct forget *forget)
                        "forget its paths before any rename");
         return EXIT_NO;
     }
-    if (sealed && (forget->deleted_count > 0 || has_deleted_versions))
-        wait_for_mounts(RECLAIM_S * 1000);
+    /* The wait does not depend on the snapshots, which may lack the file that was deleted last. */
+    int status = wait_for_chunks(cli, forget, "nothing was erased");
+    if (status != EXIT_DONE)
+        return status;
     struct logged_change logged =
         change_describe("snapshot", "removed the old versions of %s from snapshots", cli->argv[1]);
-    int status = settings_change_logged(&cli->client, &logged, enter, forget);
+    status = settings_change_logged(&cli->client, &logged, enter, forget);
     if (status != EXIT_DONE)
         return status;
     if (!sealed) {

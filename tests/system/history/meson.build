@@ -1,4 +1,4 @@
-foreach name : ['forget', 'forget_slow', 'full_disk', 'gaps', 'instant', 'settings', 'short_disk',
+foreach name : ['forget', 'forget_open', 'forget_slow', 'full_disk', 'gaps', 'instant', 'settings', 'short_disk',
                 'snapshots_off', 'undelete_missing', 'undelete_outage', 'undelete_races', 'undelete_settings']
   test('history_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system', timeout: 400,
        env: {'BUILD': meson.project_build_root(), 'KEEP_PAST': keep_past.full_path()}, depends: keep_past)

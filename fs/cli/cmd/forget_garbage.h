@@ -1,0 +1,28 @@
+/* The part of `toystore history --forget` for chunks that are not deleted yet (PROTOCOL 28).
+ *
+ * An erasure covers only deleted chunks, so the command first waits for the garbage lists. If an
+ * open file keeps some of the data, it fails before it has changed anything. Once the snapshots had
+ * forgotten the file, a second run could not find it, and they would retain its chunks. */
+#ifndef TOYSTORE_CLI_CMD_FORGET_GARBAGE_H
+#define TOYSTORE_CLI_CMD_FORGET_GARBAGE_H
+
+#include "client/client.h"
+#include "rules/history_settings.h"
+
+/* The files that are to be erased: those listed, and any whose last name was the path, as it
+ * resolves now or in one of the snapshots. */
+struct erased_files {
+    const char *path;
+    const uint64_t *times_us; /* of the snapshots */
+    size_t time_count;
+    const struct forgotten *list; /* `until_us` is 0 unless the file is deleted */
+    size_t count;
+};
+
+/* Waits until the garbage that is in the lists now is deleted, as far as no open file keeps it.
+ * Returns EXIT_DONE if none of `files` has garbage left. Otherwise prints `outcome` with the cause
+ * and the remedy, and returns the exit status. */
+int garbage_await(struct store_client *client, const struct erased_files *files,
+                  const char *outcome);
+
+#endif
