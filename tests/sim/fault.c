@@ -6,6 +6,7 @@
  * once, and check what durable puts promise. */
 #include "sim/fault.h"
 
+#include "core/retire/retire.h"
 #include "rules/key.h"
 #include "sim/client.h"
 #include "sim/sim.h"
@@ -175,6 +176,43 @@ static void fault_stall(struct sim *sim)
     struct sim_node *node = fault_pick(sim, NODE_UP);
     node_pause(sim, node);
     sim_at_node(sim, sim->now_us + between(sim, 100 * MS, 1500 * MS), go_on, node);
+}
+
+/* All storage nodes end or pause at once, and return together. The other processes keep running. */
+void fault_storage_down(struct sim *sim)
+{
+    uint64_t back_us = sim->now_us + between(sim, SECOND, 10 * SECOND);
+    bool pauses = sim_chance(sim, STREAM_FAULT, 400);
+    trace_say(sim, NULL, "all storage nodes are down");
+    for (unsigned i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (!node->storing || node->state != NODE_UP)
+            continue;
+        if (pauses)
+            node_pause(sim, node);
+        else if (sim->plan.total_loss)
+            node_lose_power(sim, node);
+        else
+            node_kill(sim, node);
+        sim_at(sim, back_us + between(sim, 0, 200 * MS), pauses ? go_on : start_again)->who = i;
+    }
+}
+
+/* A node without storage pauses until it is taken for dead, and often until it is retired. */
+static void fault_sleep(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim->node_count - between(sim, 1, sim->plan.gateways)];
+    node_pause(sim, node);
+    sim_at_node(sim, sim->now_us + between(sim, 20, 110) * sim->plan.probe_interval_ms * MS, go_on,
+                node);
+}
+
+static void fault_repair(struct sim *sim)
+{
+    trace_say(sim, NULL, "an administrator asks for a repair");
+    for (unsigned i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].storing && node_answers(&sim->nodes[i]))
+            retire_sweep_again(sim->nodes[i].core);
 }
 
 static void heal_net(struct sim *sim, struct sim_event *event)

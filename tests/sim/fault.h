@@ -38,7 +38,10 @@
     F(STRIPE, fault_stripe, "stripe")                                                              \
     F(OUTAGE, fault_outage, "outage")                                                              \
     F(REPLACE, fault_replace, "replace")                                                           \
-    F(STALL, fault_stall, "stall")
+    F(STALL, fault_stall, "stall")                                                                 \
+    F(STORAGE_DOWN, fault_storage_down, "storage-down")                                            \
+    F(SLEEP, fault_sleep, "sleep")                                                                 \
+    F(REPAIR, fault_repair, "repair")
 
 enum fault {
 #define F(constant, function, name) FAULT_##constant,
@@ -49,6 +52,7 @@ enum fault {
 
 struct sim;
 void fault_power_all(struct sim *sim); /* only in plans with `total_loss` */
+void fault_storage_down(struct sim *sim);
 /* fault_rot.c */
 void fault_lose_log(struct sim *sim);
 void fault_lose_table(struct sim *sim);

@@ -46,6 +46,11 @@ void movers_hurry(struct sim *sim)
     sim->movers->hasty = true;
 }
 
+void movers_add_services(struct sim *sim)
+{
+    sim->movers->has_services = true;
+}
+
 void movers_free(struct movers *movers)
 {
     if (movers == NULL)
@@ -304,6 +309,9 @@ void movers_on_write(struct sim *sim, const struct sim_node *node, const struct 
 void movers_on_death(struct sim *sim, const struct sim_node *node)
 {
     struct mover_mount *mount = sim->movers->of_node[node->index];
+    LIST_ITEMS (struct mover_mount, other, &sim->movers->mounts, link)
+        if (other != mount && other->node == node->index && !other->dead)
+            mover_mount_die(other); /* a command, or a mount that is ending */
     if (mount == NULL)
         return;
     sim->movers->of_node[node->index] = NULL;
@@ -311,6 +319,13 @@ void movers_on_death(struct sim *sim, const struct sim_node *node)
         delegators_on_death(sim, mount);
     mover_mount_die(mount);
     mover_mount_end(mount);
+}
+
+bool movers_has_open(const struct sim *sim, const struct sim_node *node,
+                     const struct toystore_op *file)
+{
+    const struct mover_mount *mount = sim->movers ? sim->movers->of_node[node->index] : NULL;
+    return mount != NULL && fs_process_has_file_open(mount->fs, file);
 }
 
 const char *movers_busy(struct sim *sim)

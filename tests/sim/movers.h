@@ -18,8 +18,19 @@ struct mover_mount {
     unsigned node;
     bool dead; /* whatever it asks fails, until it has ended */
     bool draining, drained;
-    unsigned users; /* that wait for its answers */
+    bool is_command;    /* a process of its own, which is no member and uses its node's session */
+    uint64_t failed_us; /* when a request last failed for a fault */
+    uint64_t warned_us; /* when it last logged a warning */
+    struct mover_services *services; /* may be NULL */
+    unsigned users;                  /* that wait for its answers */
     struct list calls, timers;
+};
+
+/* A request of a mount. */
+struct mover_outcome {
+    const struct toystore_request *request;
+    const struct toystore_result *result; /* NULL: it has just been submitted */
+    uint64_t asked_us;
 };
 
 /* A file that says who has made it. */
@@ -43,7 +54,10 @@ struct mover_workload {
     /* Blocks, after `verify`. Returns the number of files that a usage count must find, if that is
      * not the number of names in the tree. */
     unsigned (*count_files)(struct mover_mount *mount);
-    bool makes_hard_links; /* so the count is not checked */
+    /* Runs when a mount submits a request, and again before it gets the result. */
+    void (*on_call)(struct mover_mount *mount, const struct mover_outcome *call);
+    void (*on_end)(struct mover_mount *mount); /* just before it is freed */
+    bool makes_hard_links;                     /* so the count is not checked */
 };
 
 /* See blocking.h. */
@@ -72,6 +86,7 @@ struct movers {
 
     /* Options of all mounts. */
     bool is_strict, delegates;
+    bool has_services; /* see movers_services.c */
     struct fs_thresholds thresholds;
 };
 
@@ -84,9 +99,19 @@ struct mover_mount *movers_use_any_mount(struct sim *sim); /* likewise, of a ran
 void movers_check_failure(struct sim *sim, const char *path, int error);
 
 struct mover_mount *mover_mount_new(struct sim *sim, unsigned node);
+struct mover_mount *mover_command_new(struct sim *sim, unsigned node);
+/* Returns true if the mount is paused, or has been waiting for a reply for long. */
+bool mover_mount_is_delayed(const struct mover_mount *mount);
 void mover_mount_die(struct mover_mount *mount);
 /* Ends it once it has no users, and gives its memory back. */
 void mover_mount_end(struct mover_mount *mount);
+
+/* ---- movers_services.c: what the file systems of a process share ---- */
+void mover_services_start(struct mover_mount *mount);      /* and adds them to its face */
+void mover_services_drop_cache(struct mover_mount *mount); /* of chunks */
+/* Call this until it returns true, after the drain and while no request is in flight. */
+bool mover_services_stop(struct mover_mount *mount);
+void mover_services_free(struct mover_mount *mount);
 
 /* ---- writers.c: programs that keep files open, instead of those that rename directories ---- */
 void writers_free(struct writers *writers);

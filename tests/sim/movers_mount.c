@@ -7,13 +7,15 @@
 
 #include <stdlib.h>
 
-enum { END_POLL_MS = 50, TIMEOUT_MS = 5000 };
+enum { END_POLL_MS = 50, TIMEOUT_MS = 5000, DELAYED_MS = 500 };
 #define CALL_OF_MOVERS (1ull << 59)
 
 struct mover_call {
-    const struct mover_mount *mount;
+    struct mover_mount *mount;
     struct list link;
-    uint64_t id;
+    uint64_t id, asked_us;
+    struct toystore_request request; /* only if the workload observes calls */
+    struct arena arena;
     toystore_done_fn *done;
     void *arg;
 };
@@ -63,6 +65,34 @@ static void say_name(const struct mover_mount *mount, uint64_t id, const char *w
               kind, flags, file->session[0], (unsigned long long)file->sequence, text);
 }
 
+static bool is_observed(const struct mover_mount *mount)
+{
+    const struct mover_workload *workload = mount->sim->movers->workload;
+    return workload != NULL && workload->on_call != NULL;
+}
+
+static void observe(const struct mover_call *call, const struct toystore_result *result)
+{
+    if (is_observed(call->mount))
+        call->mount->sim->movers->workload->on_call(
+            call->mount, &(struct mover_outcome){&call->request, result, call->asked_us});
+}
+
+/* The question whether a session has ended has no answer that tells of a fault. */
+static bool is_failure(const struct mover_call *call, enum toystore_status status)
+{
+    return status != TOYSTORE_OK && status != TOYSTORE_NOT_FOUND && status != TOYSTORE_CONFLICT &&
+           call->request.type != TOYSTORE_ENDED;
+}
+
+bool mover_mount_is_delayed(const struct mover_mount *mount)
+{
+    return node_of(mount)->paused ||
+           (!list_empty(&mount->calls) &&
+            container_of(mount->calls.next, struct mover_call, link)->asked_us + DELAYED_MS * MS <
+                mount->sim->now_us);
+}
+
 static void finish(struct mover_call *call, const struct toystore_result *result)
 {
     struct mover_call ended = *call;
@@ -72,7 +102,11 @@ static void finish(struct mover_call *call, const struct toystore_result *result
              (struct toystore_bytes){"", 0}, version ? version->kind : 0,
              version ? version->attributes.flags : 0, version ? &version->attributes.file : &none,
              version ? version->value : (struct toystore_bytes){"", 0});
+    if (is_failure(call, result->status))
+        call->mount->failed_us = call->mount->sim->now_us;
+    observe(call, result);
     list_remove(&call->link);
+    arena_free(&call->arena);
     free(call);
     ended.done(ended.arg, result);
 }
@@ -131,6 +165,10 @@ static int submit(void *arg, const struct toystore_request *request, toystore_do
     *call = (struct mover_call){.id = id, .done = done, .arg = done_arg};
     list_push_back(&mount->calls, &call->link);
     call->mount = mount;
+    call->asked_us = sim->now_us;
+    if (is_observed(mount))
+        request_copy(&call->arena, request, &call->request);
+    observe(call, NULL);
     static const char *const words[] = {"GET", "PUT", "LIST"};
     say_name(mount, id,
              request->type > TOYSTORE_LIST        ? "other"
@@ -274,13 +312,15 @@ static unsigned protocol(void *arg)
 
 static void log_line(void *arg, int level, const char *line)
 {
-    const struct mover_mount *mount = arg;
+    struct mover_mount *mount = arg;
+    if (level <= 1)
+        mount->warned_us = mount->sim->now_us;
     trace_say(mount->sim, node_of(mount), "mount, %d: %s", level, line);
 }
 
 /* ---- life and death ---- */
 
-struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
+static struct mover_mount *process_new(struct sim *sim, unsigned node, bool is_command)
 {
     static const struct store_face face = {.submit = submit,
                                            .op_new = op_new,
@@ -292,6 +332,7 @@ struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
                                            .checks_invariants = true};
     struct mover_mount *mount = base_alloc(sizeof *mount);
     *mount = (struct mover_mount){.sim = sim, .node = node, .id = ++sim->movers->ids};
+    mount->is_command = is_command;
     list_init(&mount->calls);
     list_init(&mount->timers);
     list_push_back(&sim->movers->mounts, &mount->link);
@@ -303,8 +344,21 @@ struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
     config.trace = sim->print;
     config.face.arg = config.arg = mount;
     mount->face = config.face;
+    if (sim->movers->has_services)
+        mover_services_start(mount);
+    config.face = mount->face;
     mount->fs = fs_new(&config);
     return mount;
+}
+
+struct mover_mount *mover_mount_new(struct sim *sim, unsigned node)
+{
+    return process_new(sim, node, false);
+}
+
+struct mover_mount *mover_command_new(struct sim *sim, unsigned node)
+{
+    return process_new(sim, node, true);
 }
 
 void mover_mount_die(struct mover_mount *mount)
@@ -330,11 +384,17 @@ static void poll_end(struct sim *sim, struct sim_event *event)
         mount->draining = true;
         fs_drain(mount->fs, drained, mount);
     }
-    if (!mount->drained || !list_empty(&mount->timers) || !list_empty(&mount->calls)) {
+    if (!mount->drained || !list_empty(&mount->calls) ||
+        !(mount->services != NULL ? mover_services_stop(mount) : list_empty(&mount->timers))) {
         sim_at(sim, sim->now_us + END_POLL_MS * MS, poll_end)->b = mount->id;
         return;
     }
+    if (sim->movers->workload != NULL && sim->movers->workload->on_end != NULL)
+        sim->movers->workload->on_end(mount);
     fs_free(mount->fs);
+    mover_services_free(mount);
+    LIST_ITEMS (struct mover_timer, timer, &mount->timers, link)
+        free(timer);
     list_remove(&mount->link);
     free(mount);
 }

@@ -400,6 +400,11 @@ void net_block(struct sim *sim, unsigned from, unsigned to, bool blocked)
     sim->net->blocked[from][to] = blocked;
 }
 
+bool net_is_blocked(const struct sim *sim, unsigned from, unsigned to)
+{
+    return sim->net->blocked[from][to];
+}
+
 /* When the last of these frames arrives: what was held up is looked at after a while. */
 static uint64_t half_drained(const struct sim *sim, const struct stream_half *half)
 {

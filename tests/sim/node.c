@@ -1,6 +1,8 @@
 /* node: a process of the simulated cluster: starts a core on its disk, hands it events, carries out
  * its actions in order, and ends it between any two of them. */
+#include "core/history/history_priv.h"
 #include "core/retire/in_use.h"
+#include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "core/state/work.h"
 #include "sim/sim.h"
@@ -341,6 +343,16 @@ bool node_answers(const struct sim_node *node)
            !node->removed;
 }
 
+bool node_is_keeper(const struct sim_node *node)
+{
+    return keeper_is_first(node->core);
+}
+
+bool node_knows_alive(const struct sim_node *node, const struct session *session)
+{
+    return retire_session_lives(node->core, session);
+}
+
 void node_call(struct sim *sim, struct sim_node *node, uint64_t call,
                const struct toystore_request *request)
 {
@@ -381,11 +393,17 @@ static void sync_log(struct sim *sim, struct sim_event *event)
 
 /* files.c and snapshots/write.c store chunks of files that have no record, under sessions of one
  * byte. Such files count as open and unlinked, so that the cluster must keep their chunks. */
-static bool has_no_record(void *arg, const struct toystore_op *file)
+static bool has_no_record(const struct sim *sim, const struct toystore_op *file)
 {
     static const uint8_t zeros[SESSION_SIZE - 1];
-    const struct sim *sim = arg;
     return !sim->is_emptied && memcmp(file->session + 1, zeros, sizeof zeros) == 0;
+}
+
+static bool is_open(void *arg, const struct toystore_op *file)
+{
+    struct sim_node *node = arg;
+    const struct sim *sim = container_of(node - node->index, struct sim, nodes);
+    return has_no_record(sim, file) || movers_has_open(sim, node, file);
 }
 
 void node_start(struct sim *sim, struct sim_node *node)
@@ -407,7 +425,7 @@ void node_start(struct sim *sim, struct sim_node *node)
     clients_on_start(sim);
     node->core = core_new(&node->config);
     versions_boot(sim, node);
-    in_use_set_open_files(node->core, has_no_record, sim);
+    in_use_set_open_files(node->core, is_open, node);
     sim_at_node(sim, sim->now_us + SECOND, sync_log, node);
     struct actions out = {0};
     core_start(node->core, node_now(sim, node), read_wall(sim, node), &out);
