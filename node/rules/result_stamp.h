@@ -7,6 +7,9 @@
 
 #include <toystore/toystore.h>
 
+/* A tombstone is collected only when no snapshot shows a version before it. */
+enum { STAMP_OF_ABSENCE = 1 };
+
 static inline void result_set_stamp(struct toystore_result *result, uint64_t stamp_us)
 {
     result->room_size = stamp_us;

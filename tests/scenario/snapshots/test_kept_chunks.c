@@ -10,7 +10,7 @@ enum { NODES = 3, FREED_MS = 20000 };
 static uint8_t data[100000];
 
 /* Returns the chunks that one replica retains after the close. */
-static size_t retained_after_close(bool has_earlier_snapshot)
+static size_t retained_after_close(bool has_earlier_snapshot, bool collects)
 {
     uint64_t handle;
     cluster_start(NODES);
@@ -23,7 +23,11 @@ static size_t retained_after_close(bool has_earlier_snapshot)
     if (has_earlier_snapshot)
         take(1, "earlier");
     assert_int_equal(mounted_unlink(mount, "/f"), 0);
-    cluster_run_ms(2 * MINUTE_MS);
+    for (unsigned node = 0; collects && node < NODES; node++)
+        cluster_core(node)->config.collect_min = 1;
+    cluster_run_ms(5 * MINUTE_MS);
+    if (!has_earlier_snapshot)
+        assert_int_equal(cluster_says(2, "status", "\"tombstones\": 0"), collects);
     take(1, "later");
     assert_int_equal(mounted_close(mount, handle), 0);
     cluster_run_ms(FREED_MS);
@@ -36,13 +40,14 @@ static size_t retained_after_close(bool has_earlier_snapshot)
 static void a_snapshot_after_the_deletion_retains_nothing(void **state)
 {
     (void)state;
-    assert_int_equal(retained_after_close(false), 0);
+    assert_int_equal(retained_after_close(false, false), 0);
+    assert_int_equal(retained_after_close(false, true), 0);
 }
 
 static void a_snapshot_before_the_deletion_retains_the_chunk(void **state)
 {
     (void)state;
-    assert_int_equal(retained_after_close(true), 1);
+    assert_int_equal(retained_after_close(true, true), 1);
 }
 
 int main(void)

@@ -111,9 +111,10 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     if (result.version_count == 0 &&
         (get->wants_tombstone || tally->base.reg.version.extra.size > 0))
         result_tombstone(&tally->arena, &tally->base, &result);
-    if (tally->base.has_register && tally->base.sloppy_count == 0 &&
-        key_has_prefix(get->call.key, KEY_FILES) && protocol_allows(core, PROTOCOL_OPEN_FILES))
-        result_set_stamp(&result, tally->base.reg.since_us);
+    if (!sloppy && tally->base.sloppy_count == 0 && key_has_prefix(get->call.key, KEY_FILES) &&
+        protocol_allows(core, PROTOCOL_OPEN_FILES))
+        result_set_stamp(&result,
+                         tally->base.has_register ? tally->base.reg.since_us : STAMP_OF_ABSENCE);
     result.more = get->reports_lease ? has_lease(get) : has_sought(get);
     quorum_answer(core, &get->call, &result);
     if (!sloppy) {
