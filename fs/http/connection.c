@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 enum {
@@ -53,6 +54,7 @@ struct connection {
     void *request;          /* the server's, or NULL */
     bool is_waiting;        /* for connection_resume() */
     uint64_t idle_since_ns; /* without a request */
+    int queued_bytes;       /* in the socket's send buffer, at the last check of the timeout */
 
     bool is_lent;
     struct job job;
@@ -495,9 +497,29 @@ uint64_t connection_idle_ns(const struct connection *connection, uint64_t now_ns
     return connection->request ? 0 : now_ns - connection->idle_since_ns;
 }
 
+/* libmicrohttpd counts only its own sends as activity. A socket becomes writable once a third of
+ * its buffer is free, which takes a slow client longer than the timeout. */
+static void extend_timeout_while_draining(struct connection *connection)
+{
+    const struct transfer *transfer = &connection->transfer;
+    int queued_bytes = 0;
+    if (transfer->outgoing == NULL || transfer->is_suspended ||
+        ioctl(connection->fd, TIOCOUTQ, &queued_bytes) < 0 ||
+        queued_bytes == connection->queued_bytes)
+        return;
+    connection->queued_bytes = queued_bytes;
+    /* The library restarts only a timeout that was off. */
+    MHD_set_connection_option(transfer->mhd, MHD_CONNECTION_OPTION_TIMEOUT, 0U);
+    MHD_set_connection_option(transfer->mhd, MHD_CONNECTION_OPTION_TIMEOUT,
+                              (unsigned)IDLE_TIMEOUT_S);
+}
+
 void connection_check_timeout(struct connection *connection)
 {
-    if (!connection->is_lent && wants_to_run(&connection->transfer))
+    if (connection_socket(connection) < 0)
+        return;
+    extend_timeout_while_draining(connection);
+    if (wants_to_run(&connection->transfer))
         schedule(connection);
 }
 
