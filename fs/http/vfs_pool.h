@@ -1,6 +1,6 @@
 /* vfs_pool: gives each request of a server a vfs of its own. An idle vfs is kept for the next
  * request, and keeps working meanwhile: it stores directory times in batches, reports quota usage,
- * and deletes replaced data after the delay that readers on other nodes rely on. */
+ * and deletes replaced data once no open file keeps it. */
 #ifndef TOYSTORE_FS_HTTP_VFS_POOL_H
 #define TOYSTORE_FS_HTTP_VFS_POOL_H
 

@@ -1,5 +1,6 @@
-/* GetObject and HeadObject. The headers and all data come from one version of the file. If that
- * version's data is deleted during a download, the connection is broken off (see reopen.h). */
+/* GetObject and HeadObject. The headers and all data come from one version of the file. The open
+ * file keeps that data (PROTOCOL 28). If it is freed nevertheless, the connection is broken off
+ * (reopen.h). */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
