@@ -19,6 +19,7 @@ from s3client import Client  # noqa: E402
 
 BUCKET = "coherence"
 TIMEOUT_S = 300  # generous, for an emulated machine
+RECLAMATION_S = 8  # 5 s of grace, and the time in which the collector finds and frees the data
 LOG_LINES = 15
 
 
@@ -141,6 +142,16 @@ class Cluster:
             self.command("put", f"{BUCKET}/{key}", data=data)
         else:
             self.request(way, "PUT", key, {}, data)
+
+    def remove(self, way: str, key: str) -> None:
+        if way == "rm":
+            self.command("rm", f"{BUCKET}/{key}")
+        else:
+            self.request(way, "DELETE", key, {})
+
+    def await_reclamation(self, since_ns: int) -> None:
+        """Snapshots may keep the chunks, so there is no condition to wait for."""
+        time.sleep(max(0.0, RECLAMATION_S - (time.time_ns() - since_ns) / 1e9))
 
     def download(self, way: str, key: str, offset: int = 0, length: int = 0) -> bytes:
         """Without a length, returns all from the offset on."""

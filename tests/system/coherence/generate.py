@@ -45,7 +45,7 @@ class Generator:
         self.reads = self.some([*calls.READS, *INSPECTIONS, "read", "fstat"])
         actions = {self.keep_open: 2, self.close_kept: 1, self.write_kept: 4, self.read_kept: 5, self.write_once: 4,
                    self.read_once: 6, self.publish: 2, self.look_up: 2, self.set_attribute: 1.5, self.replace: 0.4,
-                   self.upload: 0.5, self.download: 0.7, self.copy: 0.7, self.snapshot: 0.05,
+                   self.remove: 0.3, self.upload: 0.5, self.download: 0.7, self.copy: 0.7, self.snapshot: 0.05,
                    self.append_on_two_mounts: 1.5 * ("append" in self.writes)}
         self.actions = list(actions)
         self.weights = [weight * rng.choice((0.2, 1, 1, 3)) for weight in actions.values()]
@@ -221,6 +221,10 @@ class Generator:
     def replace(self, name: str) -> Iterator[Step]:
         yield Step("replace", mount=self.mount, name=name, length=self.size(), value=self.fill())
 
+    def remove(self, name: str) -> Iterator[Step]:
+        way = self.rng.choice(("", "", "rm", "http", "s3"))
+        yield Step("remove", mount="" if way else self.mount, name=name, way=way)
+
     def upload(self, name: str) -> Iterator[Step]:
         yield Step("upload", name=name, way=self.rng.choice(("put", "http", "http", "s3", "s3")),
                    length=0 if self.chance(0.05) else self.size(), value=self.fill())
@@ -232,3 +236,21 @@ class Generator:
 
     def snapshot(self, name: str) -> Iterator[Step]:
         yield Step("snapshot")
+
+    def last_changes(self) -> Iterator[Step]:
+        """Opens each file once more, without reading it, and then takes its name or its contents from any mount."""
+        for name in list(self.sequence.files):
+            yield from self.publish(name)
+            self.mount = self.rng.choice(MOUNTS)
+            yield self.open(name, self.rng.choice(("r", "rw")))
+            self.mount = self.rng.choice(MOUNTS)
+            yield from self.rng.choice((self.remove, self.remove, self.replace, self.upload))(name)
+
+    def late_uses(self) -> Iterator[Step]:
+        """Uses each open file after the grace period of its old data."""
+        yield Step("reclaim")
+        for number, handle in list(self.sequence.handles.items()):
+            if self.chance(0.5):
+                yield from self.write(number, handle.file.name, "append" if handle.flags & os.O_APPEND else "pwrite")
+                yield Step("fsync", number)
+            yield Step("read", number, way="pread" if handle.real.is_open else "mapping")

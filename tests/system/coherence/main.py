@@ -87,18 +87,27 @@ class Run:
         print(format_sequence(cluster.setup, failure.steps) + "# " + failure.message.replace("\n", "\n# ") + "\n")
 
     def run_seed(self, seed: int) -> None:
-        steps = 0
+        """The sequences keep their files open until the end, so that they share one wait for the grace period."""
+        waiting: dict[str, Generator] = {}
         with self.cluster(setup_of(seed)) as cluster:
             began = time.monotonic()
             for index in range(self.options.sequences):
                 if self.is_over() or not cluster.is_running():
                     break
-                sequence = Sequence(cluster, self.options.patience)
-                generator = Generator(random.Random(f"{seed}.{index}"), sequence)
-                if failure := run_steps(sequence, itertools.islice(generator.steps(), STEPS_PER_SEQUENCE)):
-                    self.report(f"seed {seed}, sequence {index + 1}", cluster, failure)
-                steps += len(sequence.done)
-            print(f"seed {seed}: {steps} steps in {time.monotonic() - began:.1f} s; {cluster.setup}")
+                origin = f"seed {seed}, sequence {index + 1}"
+                generator = Generator(random.Random(f"{seed}.{index}"), Sequence(cluster, self.options.patience))
+                steps = itertools.islice(generator.steps(), STEPS_PER_SEQUENCE)
+                if failure := run_steps(generator.sequence, itertools.chain(steps, generator.last_changes()),
+                                        closes=False):
+                    self.report(origin, cluster, failure)
+                else:
+                    waiting[origin] = generator
+            for origin, generator in waiting.items():
+                late_uses = generator.late_uses() if cluster.is_running() else iter(())
+                if failure := run_steps(generator.sequence, late_uses):
+                    self.report(origin, cluster, failure)
+            count = sum(len(generator.sequence.done) for generator in waiting.values())
+            print(f"seed {seed}: {count} steps in {time.monotonic() - began:.1f} s; {cluster.setup}")
 
     def run_seeds(self) -> None:
         given = self.options.seeds

@@ -33,7 +33,6 @@ class Change:
     began_ns: int
     appended: bytes = b""
     empties: bool = False
-    by_command: bool = False
     is_cached: bool = False  # it went through the kernel's pages
     sets_mtime: bool = False  # it is a utimes
     follows: frozenset["Change"] = frozenset()  # what was published, or made by the same mount, before this change
@@ -106,8 +105,11 @@ class History:
         return not self.removed_ns and bool(later & self.published) and all(c.kind is Kind.APPEND for c in later)
 
     def on_open(self, observer: str) -> None:
-        """"A write is visible at the next open after it is published", for all processes of that mount."""
-        self.required[observer] |= self.published
+        """"A write is visible at the next open after it is published", for all processes of that mount.
+
+        A deleted file "may lack remote writes" for good."""
+        if not self.removed_ns:
+            self.required[observer] |= self.published
 
     def on_lookup(self, mount: str) -> None:
         """"Leases keep all caches current", so only an open file can keep a mount on an old version."""
@@ -186,11 +188,11 @@ class History:
             self.published |= own[-1].follows | {own[-1]}
 
     def may_have_lost_old_data(self, mount: str) -> bool:
-        """Old data "stays readable through open descriptors for 5 s" if a mount replaces it. put frees it at exit."""
-        replaced = [0 if change.by_command else change.began_ns for change in self.changes
-                    if change not in self.required[mount] and change.kind in (Kind.DATA, Kind.MAPPED)]
-        replaced += [self.removed_ns] if self.removed_ns else []
-        return (any(time.time_ns() - began_ns > OLD_DATA_NS for began_ns in replaced)
+        """An old version "stays readable" after one change in place, but "only for 5 s" after a further one."""
+        missed = [change for change in self.changes if change not in self.required[mount] | self.seen[mount]
+                  and change.kind not in (Kind.ATTRIBUTES, Kind.XATTR)]
+        later = [change for change in missed if missed[0] in change.follows]
+        return (any(time.time_ns() - change.began_ns > OLD_DATA_NS for change in later)
                 and any(len(version.data) > INLINE_LIMIT for version in self.versions))
 
     # What the manual leaves open. The test skips such steps.
@@ -205,7 +207,9 @@ class History:
         """Only appends may race with another mount's changes, or start from a version that lacks some appends."""
         pending = self.unpublished()
         missed = [] if opens or not self.handles[mount] else self.missed(mount)
-        if self.removed_ns or any(kind is not Kind.APPEND or change.kind is not Kind.APPEND for change in missed):
+        if self.removed_ns:  # each mount has a file of its own from then on
+            return not missed and set(+self.handles) == {mount} and all(c.mount == mount for c in pending)
+        if any(kind is not Kind.APPEND or change.kind is not Kind.APPEND for change in missed):
             return False
         if self.race or any(change.mount != mount for change in pending):
             are_appends = all(change.kind is Kind.APPEND for change in pending) and kind is Kind.APPEND

@@ -65,12 +65,12 @@ class Sequence:
     def __init__(self, cluster: Cluster, patience_s: float) -> None:
         cluster.sequences += 1
         self.cluster, self.patience_s, self.key = cluster, patience_s, f"s{cluster.sequences}"
-        self.model = f"{cluster.directory}/model"
+        self.model = f"{cluster.directory}/model-{self.key}"
         self.model_numbers = itertools.count()
         self.files: dict[str, File] = {}
         self.handles: dict[int, Handle] = {}
         self.done: list[Step] = []  # without the skipped steps
-        self.began_ns = 0
+        self.began_ns = self.ended_ns = 0
         os.mkdir(self.model)
         os.mkdir(self.path("a"))
 
@@ -91,6 +91,7 @@ class Sequence:
             self.done.pop()
         except (OSError, RequestError) as error:
             raise Mismatch(f"{getattr(error, 'strerror', None) or 'failed'}: {error}") from error
+        self.ended_ns = time.time_ns()
 
     def path(self, mount: str, name: str = "") -> str:
         return self.cluster.path(mount, f"{self.key}/{name}")
@@ -116,7 +117,7 @@ class Sequence:
         """Makes the state of the local file a version. Its extended attribute is kept here, as tmpfs may have none."""
         flags = self.handles[step.handle].flags if step.handle else 0
         change = Change(mount, kind, step.handle, self.began_ns, step.payload() if kind is Kind.APPEND else b"",
-                        by_command=step.way == "put", is_cached=flags & (os.O_RDWR | os.O_DIRECT) == os.O_RDWR,
+                        is_cached=flags & (os.O_RDWR | os.O_DIRECT) == os.O_RDWR,
                         sets_mtime=step.way == "utimes", mtime_ns=step.value if step.way == "utimes" else None)
         with open(file.model, "rb") as model:
             status, data = os.fstat(model.fileno()), model.read()
@@ -176,7 +177,7 @@ class Sequence:
 
     def step_reopen(self, step: Step) -> None:
         source = self.handle_of(step.source)
-        require(not source.file.history.removed_ns)
+        require(not source.file.history.removed_ns or "w" not in step.way)
         self.open(step, source.mount, f"/proc/self/fd/{source.real.fd}", source.file)
 
     def step_close(self, step: Step) -> None:
@@ -198,14 +199,13 @@ class Sequence:
 
     def step_fsync(self, step: Step) -> None:
         handle = self.handle_of(step.handle)
-        require(not handle.file.history.removed_ns)
         os.fsync(handle.real.fd)
         handle.file.history.on_sync(handle.mount)
         self.decide_race(handle.file)
 
     def step_msync(self, step: Step) -> None:
         handle = self.handle_of(step.handle, only_mapping=True)
-        require(handle.flags & os.O_RDWR and not handle.file.history.removed_ns)
+        require(handle.flags & os.O_RDWR)
         handle.real.kept_mapping().sync()
         handle.file.history.on_sync(handle.mount)
         self.decide_race(handle.file)
@@ -330,6 +330,19 @@ class Sequence:
         calls.write_file(file.model, step.payload())
         self.record(file, step.mount, Kind.DATA, step)
         file.history.on_sync(step.mount)
+
+    def step_remove(self, step: Step) -> None:
+        history = self.file_of(step.name, step.mount or SERVER).history
+        require(history.published and not history.race)
+        if step.mount:
+            os.unlink(self.path(step.mount, step.name))
+        else:
+            self.cluster.remove(step.way, f"{self.key}/{step.name}")
+        history.removed_ns = self.began_ns
+        del self.files[step.name]
+
+    def step_reclaim(self, step: Step) -> None:
+        self.cluster.await_reclamation(self.ended_ns)
 
     def step_upload(self, step: Step) -> None:
         old = self.files.get(step.name)

@@ -1,5 +1,4 @@
 """Shortens a failing sequence. Many failures are races, so a candidate runs several times before it has passed."""
-import contextlib
 import threading
 import time
 from collections.abc import Iterable, Iterator
@@ -23,18 +22,20 @@ class Failure:
         return f"{self.steps[-1].kind} {self.steps[-1].way}: {self.message.partition(':')[0]}"
 
 
-def run_steps(sequence: Sequence, steps: Iterable[Step]) -> Failure | None:
-    """Runs the steps, and closes the sequence. If a call hangs, kills the cluster, which makes that call fail."""
+def run_steps(sequence: Sequence, steps: Iterable[Step], *, closes: bool = True) -> Failure | None:
+    """If a call hangs, kills the cluster, which makes that call fail. A failure always closes the sequence."""
     watchdog = threading.Timer(sequence.patience_s * HANG_FACTOR, sequence.cluster.kill)
     watchdog.start()
-    with contextlib.ExitStack() as cleanup:
-        cleanup.callback(watchdog.cancel)
-        cleanup.callback(sequence.close)
-        try:
-            for step in steps:
-                sequence.run(step)
-        except Mismatch as mismatch:
-            return Failure(sequence.done, f"hangs: {mismatch}" if sequence.cluster.is_killed else str(mismatch))
+    try:
+        for step in steps:
+            sequence.run(step)
+    except Mismatch as mismatch:
+        closes = True
+        return Failure(sequence.done, f"hangs: {mismatch}" if sequence.cluster.is_killed else str(mismatch))
+    finally:
+        if closes:
+            sequence.close()
+        watchdog.cancel()
     return None
 
 

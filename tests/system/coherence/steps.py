@@ -13,6 +13,8 @@
     stat mount name way                           way: stat, listing or xattr
     set handle way value, set mount name ...      way: truncate, chmod, chown, utimes or xattr
     replace mount name length value               writes another file, and renames it over `name`
+    remove mount name, remove name way            unlinks the file, or deletes it by the way rm, http or s3
+    reclaim                                       waits until the data that earlier steps have replaced can be freed
     upload name way length value                  way: put, http or s3
     download name way offset length               way: get, http or s3
     await mount name                              waits until that mount shows what is published after a short delay
