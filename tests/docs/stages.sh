@@ -17,6 +17,7 @@ leaves system,leaks mount
 mirror system mirror
 release system upgrade
 restores system accidents
+reader system open_files
 guest system kernels
 keys system s3
 later system added_later
@@ -49,6 +50,7 @@ declare -A tests_of=(
     [system-snapshots]='plain/mirror'
     [system-release]='plain/release'
     [system-accidents]='plain/restores'
+    [system-open]='plain/reader'
     [system-kernels]='plain/guest'
     [system-other]='plain/keys plain/later'
 )
@@ -62,16 +64,16 @@ for stage in "${stages[@]}"; do
 done
 
 # A stage that fails does not stop the others, and repeats nothing.
-PLAN_disk=1 run 1 '21 passed, 1 failed' tests/run --all --strict
+PLAN_disk=1 run 1 '22 passed, 1 failed' tests/run --all --strict
 ran "${tests_of[*]}"
 [ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
-[ "$(tail -n 1 out)" = '21 passed, 1 failed' ] || fail "the totals are not the last line"
+[ "$(tail -n 1 out)" = '22 passed, 1 failed' ] || fail "the totals are not the last line"
 
 # A suite selects its tests in every stage, or in the given ones.
 run 0 '3 passed, 0 failed' tests/run fuzz
 ran 'plain/decoder sanitized/decoder libfuzzer/decoder'
 run 0 '1 passed, 0 failed' tests/run --stage address fuzz
 ran 'sanitized/decoder'
-run 0 '9 passed, 0 failed' tests/run --long system
-started 'disk leaves mirror release restores guest keys later soak'
+run 0 '10 passed, 0 failed' tests/run --long system
+started 'disk leaves mirror release restores reader guest keys later soak'
 finish

@@ -68,6 +68,7 @@ subdir('mount')
 subdir('platform')
 subdir('recovery')
 subdir('s3')
+subdir('open_files') # after s3, one of whose programs it uses
 subdir('snapshots')
 subdir('stop')
 subdir('trees')

@@ -13,6 +13,8 @@ stray     stores a chunk of the file that its record does not name
 annex     deletes all files of the only annex whose name begins with PATH, such as lists or versions
 version   deletes a chunk of each large file in that annex
 hidden    changes nothing, and prints the entries of the internal directory PATH
+key       changes nothing, and prints the key of a chunk of the file
+gone      changes nothing, and succeeds if the chunk with the key PATH does not exist
 """
 import os
 import socket
@@ -25,6 +27,7 @@ from register_load import pack, unpack
 
 GET, PUT, LIST, STORE, FETCH = 0, 1, 2, 3, 4
 DELETE, DIRECTORY, INTERNAL = 2, 3, 6
+NOT_FOUND = 1
 NO_OP = [bytes(12), 0]
 EXTENT_SIZE = 48
 INDEXED = 3  # the first format of a record with trees of pages
@@ -40,6 +43,8 @@ stream = connection.makefile('rb')
 def request(method, parameters):
     connection.sendall(pack([0, 1, method, parameters]))
     _, _, error, result = unpack(stream)
+    if action == 'gone' and method == 'Call':
+        sys.exit(0 if error is None and result[0] == NOT_FOUND else f'forge.py: {path} may exist')
     if error is not None or result[0] != 0:
         sys.exit(f'forge.py: {method} failed: {error or result}')
     return result
@@ -114,6 +119,8 @@ def main():
     if action == 'hidden':
         print(*names(path))
         return
+    if action == 'gone':
+        submit(FETCH, path)
     if action == 'loss':
         call(PUT, '.toystore/config/losses', value=pack([1, [[1, 1, 1, 1, path, 'n1', 'forged', '']]]))
         return
@@ -142,7 +149,9 @@ def main():
         call(PUT, f'.toystore/files/{file}', DELETE)
         return
     extents, pages = extents_and_pages(call(GET, f'.toystore/files/{file}')[1])
-    if action == 'stray':
+    if action == 'key':
+        print(f'.toystore/chunks/{file}/{part_name(extents[16:])}')
+    elif action == 'stray':
         call(STORE, f'.toystore/chunks/{file}/{part_name(os.urandom(12) + struct.pack("<Q", 1))}',
              value=os.urandom(100000))
     elif action == 'page':

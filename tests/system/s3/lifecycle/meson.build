@@ -4,5 +4,6 @@ foreach name : ['failed_completion', 'kept_directories', 'locked_directories', '
 endforeach
 
 # For test suites that wait for lifecycle rules; see tests/README.md.
-executable('toystored_short_day', 'short_day.c', objects: toystored_objects, build_by_default: false,
+toystored_short_day = executable('toystored_short_day', 'short_day.c', objects: toystored_objects,
+  build_by_default: false,
   include_directories: include, link_with: http_libs + node_libs, dependencies: http_deps + node_deps)
