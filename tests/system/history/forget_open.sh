@@ -56,7 +56,7 @@ exec 3<&-
 # The chunks are deleted only after this snapshot, which does not show them.
 says 0 "" snapshot second
 kill "${openers[@]}"
-for name in open edited; do erases $name 0 "$erased"; done
+for name in open edited unlisted; do erases $name 0 "$erased"; done
 
 for name in first second; do says 0 "" snapshot --release $name; done
 says 0 "" config history off
