@@ -5,6 +5,7 @@
 #include "cli/json_names.h"
 #include "cli/locks/survey.h"
 #include "cli/render.h"
+#include "client/cluster_version.h"
 #include "client/lookup.h"
 #include "client/real_path.h"
 
@@ -323,6 +324,8 @@ static int resolve_deleted(struct lock_survey *survey, const char *path, char **
 static int show_kept(struct lock_survey *survey, const char *path, bool as_json)
 {
     char *top;
+    if (!cluster_must_allow(survey->client, PROTOCOL_OPEN_FILES, "locks --open"))
+        return survey->client->exit_status;
     int status = resolve_deleted(survey, path != NULL ? path : "", &top);
     if (status != EXIT_DONE)
         return status;

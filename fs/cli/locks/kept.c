@@ -2,7 +2,6 @@
  * Garbage that no announcement keeps only waits for its deletion, and gets no row. */
 #include "cli/locks/garbage.h"
 #include "cli/locks/survey.h"
-#include "client/cluster_version.h"
 
 static void add_keeper(struct lock_survey *survey, const struct garbage_item *item,
                        const struct session *session)
@@ -47,8 +46,6 @@ static void survey_on_garbage(void *arg, const struct op_id *list, const struct 
 
 void survey_read_kept(struct lock_survey *survey)
 {
-    if (!cluster_allows(survey->client, PROTOCOL_OPEN_FILES))
-        return;
     const char *failure = garbage_read_census(&survey->io);
     if (failure == NULL)
         failure = garbage_read_all(&survey->io, survey_on_garbage, survey);

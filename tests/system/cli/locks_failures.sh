@@ -18,6 +18,7 @@ shared="$holder held fcntl write 0 9 docs/shared"
 lists 3 "" "$new" "old /old alive - reserved - - - - docs/shared"
 grep -q "older release" "$work/locks.log" || fail "the cause is not named"
 lists 0 docs/new "$new"
+ts 1 locks --open 2>&1 | grep -q "runs an older version" || fail "--open takes unknown files for none"
 hold posix write 10 10 a/docs/shared
 second="a /a alive $holder held fcntl write 10 19 docs/shared"
 lists 0 docs "$new" "old /old alive $shared" "$second"
