@@ -19,7 +19,8 @@ struct watch {
     const struct erased_files *files;
     struct map keys; /* a set: the stored keys of the path */
     enum { KEYS_UNREAD, KEYS_READ, KEYS_UNKNOWN } key_state;
-    struct buf awaited;   /* struct op_id: the lists that had garbage which no open file keeps */
+    struct buf awaited; /* struct op_id: the lists that had garbage which no open file keeps */
+    struct op_id last_awaited;
     uint64_t left_bytes;  /* the encoded size of that garbage, as a measure of progress */
     bool has_erased_file; /* among that garbage */
 };
@@ -62,10 +63,9 @@ static void watch_on_item(void *arg, const struct op_id *list, const struct garb
             survey_add_kept(&watch->survey, item);
         return;
     }
-    const struct op_id *awaited = (const void *)buf_slice(&watch->awaited).data;
-    size_t count = watch->awaited.size / sizeof *list;
-    if (count == 0 || !op_id_equal(&awaited[count - 1], list))
+    if (watch->awaited.size == 0 || !op_id_equal(&watch->last_awaited, list))
         buf_append(&watch->awaited, list, sizeof *list);
+    watch->last_awaited = *list;
     watch->left_bytes += item->chunks.items.size + item->pages.items.size;
     watch->has_erased_file = watch->has_erased_file || is_wanted;
 }
