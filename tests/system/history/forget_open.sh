@@ -53,7 +53,10 @@ for name in unlisted open edited; do is_refused $name; done
 cmp - "$work/open" <&3 || fail "the open file is no longer readable"
 exec 3<&-
 
-# The chunks are deleted only after this snapshot, which does not show them.
+# The chunks outlast the tombstones of their files, and a snapshot that does not show them.
+says 0 "" collect
+has_collected() { [ "$(status_number 1 tombstones)" = 0 ]; }
+wait_for 60 has_collected || fail "the tombstones stay"
 says 0 "" snapshot second
 kill "${openers[@]}"
 for name in open edited unlisted; do erases $name 0 "$erased"; done
