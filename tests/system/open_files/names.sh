@@ -62,9 +62,10 @@ for way in "${deletions[@]}" "${overwrites[@]}"; do
     for group in new old unopened; do remove $group "$way"; done
 done
 await_reclamation
-# put_large and http_put have written five files each, and each new dirty writer may have stored a chunk.
+# put_large and http_put have written five files each. A dirty writer may have published a chunk meanwhile, and its
+# file's deleter then stores the last version as another one.
 named=$((10 * file_chunks))
-await_chunks $((kept + named + ${#deletions[@]}))
+await_chunks $((kept + named + 2 * ${#deletions[@]}))
 expect_no_damage "with open files"
 holders verify "${deletions[@]/#/old-}" "${deletions[@]/#/new-}" "${overwrites[@]/#/old-}" "${overwrites[@]/#/new-}"
 holders unlinked "${deletions[@]/#/old-}" "${deletions[@]/#/new-}"
