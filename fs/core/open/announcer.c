@@ -158,6 +158,10 @@ static struct toystore_bytes list_key(char text[PART_KEY_SIZE_MAX], struct toyst
     return key_part(text, KEY_OPEN_LISTS, &id, NULL);
 }
 
+static void list_put(struct own_list *list);
+
+/* Entries that have waited behind a slow put follow it at once. The end of an outage answers the
+ * signal of a census together with that put, and the next outage may begin before the next tick. */
 static void list_on_put(void *arg, const struct toystore_result *result)
 {
     struct own_list *list = arg;
@@ -166,6 +170,8 @@ static void list_on_put(void *arg, const struct toystore_result *result)
     else if (list->in_flight & HAS_LOST)
         list->announcer->must_signal = true;
     list->in_flight = 0;
+    if (result->status == TOYSTORE_OK && (list->unsent & HAS_GAINED))
+        list_put(list);
 }
 
 static void list_encode(const struct own_list *list, struct buf *out)

@@ -19,6 +19,7 @@ struct link_op {
     struct inode *inode; /* held */
     struct slice key;    /* owned */
     struct content *content;
+    struct toystore_op name_op; /* the version of the new name */
     struct seen seen;
     unsigned tries;
     bool settled; /* has already waited for a rename at the new name */
@@ -87,10 +88,20 @@ static void link_on_counted(void *arg, int error, unsigned count)
     link_end(op, 0);
 }
 
+static void link_on_withdrawn(void *arg, int error)
+{
+    (void)error; /* a lookup of the name tries again */
+    link_end(arg, -ENOENT);
+}
+
+/* If the file was deleted meanwhile, the new name must go now. Once the tombstone of the file
+ * record is collected, that name would count as the trace of a lost file. */
 static void link_on_confirmed(void *arg, int error, const struct links_record *record)
 {
     struct link_op *op = arg;
-    if (error < 0)
+    if (error == -ENOENT)
+        links_orphan(op->fs, &op->seen.file, op->key, &op->name_op, link_on_withdrawn, op);
+    else if (error < 0)
         link_end(op, error);
     else
         links_count(op->fs, &op->seen.file, blob_slice(record ? record->value : op->seen.value),
@@ -116,6 +127,7 @@ static void link_on_put(void *arg, const struct toystore_result *result)
         link_end(op, error_of(result));
         return;
     }
+    op->name_op = result->op;
     links_confirm(fs, &op->seen, op->key, link_on_confirmed, op);
 }
 
