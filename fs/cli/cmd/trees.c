@@ -1,7 +1,10 @@
 /* toystore rm -r and toystore cp. */
+#include "base/quote.h"
 #include "buckets/public.h"
 #include "cli/cli.h"
 #include "cli/json_names.h"
+#include "cli/locks/garbage.h"
+#include "client/cluster_version.h"
 #include "client/interrupt.h"
 #include "client/trees/copy_tree.h"
 #include "client/trees/remove_tree.h"
@@ -17,11 +20,29 @@ static void print_json(const char *path, json_t *members)
     json_decref(object);
 }
 
+/* The chunks go only after a grace period for open files. */
+static int await_space(struct store_client *client, const char *path)
+{
+    struct store_io io;
+    if (!cluster_allows(client, PROTOCOL_OPEN_FILES))
+        return EXIT_DONE;
+    store_io_open(&io, client->remote);
+    const char *failure = garbage_await_own(&io);
+    if (failure != NULL)
+        client_say("%s: removed, but its space is not free yet: %s; the storage nodes free the "
+                   "rest, see toystore status",
+                   quote_name(path), failure);
+    store_io_close(&io);
+    return failure == NULL ? EXIT_DONE : EXIT_NO;
+}
+
 int run_rm_tree(struct cli *cli)
 {
     struct tree_removal removal = {
         .path = cli->argv[1], .takes_snapshot = !cli->no_snapshot, .waits = !cli->change.no_wait};
     int status = remove_tree(&cli->client, &removal);
+    if (status == EXIT_DONE && removal.waits && removal.undo[0] == '\0') /* an undo keeps it all */
+        status = await_space(&cli->client, removal.path);
     if (cli->json && removal.is_removed)
         print_json(removal.path,
                    json_pack("{s:s?, s:I}", "snapshot", removal.undo[0] ? removal.undo : NULL,

@@ -1,7 +1,10 @@
 /* Blocking reads of the garbage lists and the open lists; see garbage.h. */
 #include "cli/locks/garbage.h"
 
-enum { PAGE_LISTS_MAX = 256 };
+#include "client/interrupt.h"
+#include "client/waiting.h"
+
+enum { PAGE_LISTS_MAX = 256, POLL_MS = 500 };
 
 struct census_read {
     struct census_wait wait;
@@ -96,7 +99,10 @@ const char *garbage_read_list(struct store_io *io, const struct op_id *list,
     return failure;
 }
 
-const char *garbage_read_all(struct store_io *io, garbage_visit_fn *visit, void *arg)
+/* Reads a list, or only notes it. Returns NULL, or the cause of a failure. */
+typedef const char *list_visit_fn(struct store_io *io, const struct op_id *list, void *arg);
+
+static const char *visit_lists(struct store_io *io, list_visit_fn *visit, void *arg)
 {
     struct answer page = {.has_more = true};
     const char *failure = NULL;
@@ -109,7 +115,67 @@ const char *garbage_read_all(struct store_io *io, garbage_visit_fn *visit, void 
         failure = ask(io, request, &page);
         buf_free(&page.value);
         for (size_t i = 0; failure == NULL && i < page.count; i++)
-            failure = garbage_read_list(io, &page.lists[i], visit, arg);
+            failure = visit(io, &page.lists[i], arg);
     }
     return failure;
+}
+
+struct item_visitor {
+    garbage_visit_fn *visit;
+    void *arg;
+};
+
+static const char *read_items(struct store_io *io, const struct op_id *list, void *arg)
+{
+    const struct item_visitor *visitor = arg;
+    return garbage_read_list(io, list, visitor->visit, visitor->arg);
+}
+
+const char *garbage_read_all(struct store_io *io, garbage_visit_fn *visit, void *arg)
+{
+    return visit_lists(io, read_items, &(struct item_visitor){visit, arg});
+}
+
+/* ---- waiting for the command's own garbage ---- */
+
+struct own_garbage {
+    struct store_face face;
+    struct session session;
+    uint64_t lists;
+    uint64_t unkept; /* items, in the first list that has any */
+};
+
+static void own_on_item(void *arg, const struct op_id *list, const struct garbage_item *item)
+{
+    struct own_garbage *own = arg;
+    (void)list;
+    own->unkept += !census_keeps(own->face.census, &item->file, garbage_versions(item));
+}
+
+static const char *own_on_list(struct store_io *io, const struct op_id *list, void *arg)
+{
+    struct own_garbage *own = arg;
+    if (session_compare(&list->session, &own->session) != 0)
+        return NULL;
+    const char *failure = own->lists++ == 0 ? garbage_read_census(io) : NULL;
+    return failure != NULL || own->unkept > 0 ? failure
+                                              : garbage_read_list(io, list, own_on_item, own);
+}
+
+const char *garbage_await_own(struct store_io *io)
+{
+    struct stall stall = {0};
+    struct own_garbage own = {.face = remote_face(io->remote)};
+    own.session = op_from_public(own.face.op_new(own.face.arg)).session;
+    waiting_for("the storage nodes to free the space");
+    while (!interrupt_is_pending()) {
+        own.lists = own.unkept = 0;
+        const char *failure = visit_lists(io, own_on_list, &own);
+        if (store_io_failed(io) || (failure == NULL && own.unkept == 0))
+            return failure;
+        if (stall_ms(&stall, failure ? 0 : own.lists << 32 | own.unkept) >= WAITING_BLOCKED_MS)
+            return failure != NULL ? failure : "the storage nodes make no progress";
+        store_io_sleep(io, POLL_MS);
+    }
+    return "interrupted";
 }

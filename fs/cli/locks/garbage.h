@@ -18,6 +18,8 @@ const char *garbage_read_census(struct store_io *io);
 const char *garbage_read_list(struct store_io *io, const struct op_id *list,
                               garbage_visit_fn *visit, void *arg);
 const char *garbage_read_all(struct store_io *io, garbage_visit_fn *visit, void *arg);
+/* Waits until the garbage that this command has stored is deleted, except what open files keep. */
+const char *garbage_await_own(struct store_io *io);
 
 static inline struct replaced_versions garbage_versions(const struct garbage_item *item)
 {

@@ -2,6 +2,7 @@
 import contextlib
 import io
 import itertools
+import json
 import os
 import signal
 import subprocess
@@ -23,8 +24,20 @@ def start(*arguments, node=os.environ['NODE']):
 
 
 def put(key, byte):
-    """Deletes the old chunks at once, which a mount does only after some seconds."""
     assert trees.toystore('put', key, input=byte * SIZE).returncode == 0
+
+
+def stored_chunks():
+    return sum(disk['chunks'] for disk in json.loads(trees.toystore('--json', 'status').stdout)['disks'])
+
+
+def overwrite(key, byte):
+    """Returns when the old chunks are gone."""
+    before, deadline = stored_chunks(), time.monotonic() + 120
+    put(key, byte)
+    while stored_chunks() > before:
+        assert time.monotonic() < deadline, 'the old chunks stay'
+        time.sleep(0.2)
 
 
 def write(path, text):
@@ -47,7 +60,7 @@ def overwritten_in_a_pipe():
     put('pipe/image', b'A')
     backup = start('-', 'pipe')
     head = backup.stdout.read(4096)
-    put('pipe/image', b'B')
+    overwrite('pipe/image', b'B')
     rest, said = backup.communicate()
     assert backup.returncode == 0 and b'read again' in said, said
     assert copies(head + rest)[-1] == set(b'B')
@@ -69,7 +82,7 @@ def overwritten_in_a_file():
     while backup.poll() is None and not any(entry.stat().st_size for entry in os.scandir(scratch + b'/file')):
         time.sleep(0.001)
     backup.send_signal(signal.SIGSTOP)
-    put('file/image', b'B')
+    overwrite('file/image', b'B')
     backup.send_signal(signal.SIGCONT)
     assert backup.wait() == 0, backup.stderr.read()
     with open(scratch + b'/file/x.tar', 'rb') as file:

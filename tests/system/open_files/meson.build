@@ -1,5 +1,5 @@
 foreach name : ['changed_in_place', 'copy_source', 'downloads', 'full_disk', 'handover', 'maintenance', 'names',
-                'older_member', 'silent_holder', 'slow_download']
+                'older_member', 'removed_tree', 'silent_holder', 'slow_download']
   test('open_files_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
 endforeach
 foreach nodes : ['1', '3']

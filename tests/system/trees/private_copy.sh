@@ -64,6 +64,7 @@ prints "" ls renamed
 ends_clean "after the kill"
 for name in source site twin limited scratch renamed; do says 0 "removed" rm -r --no-snapshot $name; done
 check_emptied_store
+toystore config history on >/dev/null || die "no snapshots for the mirror" # emptying may have turned them off
 
 # ---- a mirror's receiver: its staged files are left out, and a half-applied cut is refused ----
 start_node 9 --seed "$(host 9)" --partitions 16
