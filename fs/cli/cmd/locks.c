@@ -331,7 +331,7 @@ static int show_kept(struct lock_survey *survey, const char *path, bool as_json)
         return status;
     survey_read_kept(survey);
     survey_ask_keepers(survey);
-    survey_find_kept_paths(survey);
+    survey_find_kept_paths(survey, top);
     json_t *list = list_kept(survey, top, as_json);
     free(top);
     return print_list(survey, list, "files", "no open file keeps deleted data", as_json);

@@ -189,9 +189,75 @@ void survey_find_paths(struct lock_survey *survey, const char *top)
     map_free_with_values(&finder.paths);
 }
 
-void survey_find_kept_paths(struct lock_survey *survey)
+/* ---- open files that keep garbage ---- */
+
+/* Notes the path of the directory with this prefix, if one of `wanted` has it. Takes `path`. */
+static void note_directory(struct finder *finder, struct map *wanted, struct slice prefix,
+                           char *path)
+{
+    if (map_get(wanted, prefix) == NULL) {
+        free(path);
+        return;
+    }
+    map_remove(wanted, prefix);
+    free(map_get(&finder->paths, prefix));
+    map_put(&finder->paths, prefix, path);
+}
+
+static void try_directory(struct finder *finder, struct map *wanted, struct slice path)
+{
+    struct lookup lookup = {0};
+    char *text = base_string(path);
+    if (wanted->count > 0 && path.size > 0 &&
+        lookup_run(finder->survey->client, LOOKUP_DIRECTORY, text, &lookup))
+        note_directory(finder, wanted, slice_str(lookup.prefix), base_string(path));
+    lookup_free(&lookup);
+    free(text);
+}
+
+/* Only a directory that was renamed has a location record, and a deleter leaves no hints. */
+static void search_directories(struct finder *finder, struct map *wanted)
+{
+    struct store_io *io = &finder->survey->io;
+    uint64_t end_ms = store_io_now_ms(io) + SHORT_SEARCH_MS;
+    const struct walk_step *step;
+    struct walk walk;
+    walk_begin(&walk, io, (struct vfs_path){.text = ""},
+               (struct walk_options){.detail = VFS_LIST_BRIEF});
+    for (size_t entries = 0; wanted->count > 0 && entries < SHORT_SEARCH_ENTRIES &&
+                             store_io_now_ms(io) < end_ms && (step = walk_next(&walk)) != NULL;
+         entries++) {
+        if (step->event != WALK_ENTER || step->path[0] == '\0')
+            continue;
+        struct file_key prefix;
+        dirs_key(&prefix, &step->entry->identity.file);
+        note_directory(finder, wanted, file_key_slice(&prefix), path_join("", step->path));
+        entries += DIRECTORY_COST;
+    }
+    walk_end(&walk);
+}
+
+static void find_kept_directories(struct finder *finder, const char *top)
+{
+    struct map wanted = {0}; /* a set of key prefixes */
+    MAP_VALUES (const struct kept_file, kept, &finder->survey->kept) {
+        struct slice prefix = key_parent_of(slice_str(kept->key));
+        if (prefix.size > 0 && path_of_prefix(finder, prefix)[0] == '\0')
+            map_put(&wanted, prefix, finder);
+    }
+    if (!store_io_failed(&finder->survey->io)) {
+        try_directory(finder, &wanted, slice_str(top));
+        try_directory(finder, &wanted, key_parent_of(slice_str(top)));
+        if (wanted.count > 0)
+            search_directories(finder, &wanted);
+    }
+    map_free(&wanted);
+}
+
+void survey_find_kept_paths(struct lock_survey *survey, const char *top)
 {
     struct finder finder = {.survey = survey};
+    find_kept_directories(&finder, top);
     MAP_VALUES (struct kept_file, kept, &survey->kept) {
         struct location found = locate(&finder, &kept->file, S_IFREG, slice_str(kept->key));
         if (found.path != NULL)

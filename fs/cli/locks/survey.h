@@ -107,6 +107,7 @@ void survey_read_kept(struct lock_survey *survey);
 /* Adds the item's bytes for each session that keeps it, according to the last census. */
 void survey_add_kept(struct lock_survey *survey, const struct garbage_item *item);
 void survey_ask_keepers(struct lock_survey *survey);
-void survey_find_kept_paths(struct lock_survey *survey);
+/* `top` is the path that the user has named, or "". */
+void survey_find_kept_paths(struct lock_survey *survey, const char *top);
 
 #endif

@@ -259,7 +259,7 @@ static void explain_undo(const struct remover *remover)
                    quote_name(removal->path), quote_name(remover->short_node), removal->undo,
                    client_quote_key(remover->client, remover->path));
     else if (removal->undo[0] != '\0')
-        client_say("removed %s; further writes to its open files are not kept; "
+        client_say("removed %s; recent and later writes to its open files are not kept; "
                    "to undo this within a day: toystore undelete --at %s %s",
                    quote_name(removal->path), removal->undo,
                    client_quote_key(remover->client, remover->path));

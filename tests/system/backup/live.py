@@ -28,7 +28,7 @@ def put(key, byte):
 
 
 def stored_chunks():
-    return sum(disk['chunks'] for disk in json.loads(trees.toystore('--json', 'status').stdout)['disks'])
+    return json.loads(trees.toystore('--json', 'check').stdout)['stored_chunks']
 
 
 def overwrite(key, byte):

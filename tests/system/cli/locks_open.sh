@@ -33,10 +33,10 @@ store docs/closed 3000000
 store docs/unchanged 3000000
 store tree/deep/lib 4000000
 store own 500000
-store edited 600000
+store plain/deep/edited 600000
 toystore get docs/removed >"$work/expected"
 openers=()
-for file in a/docs/{removed,replaced,unchanged} b/docs/removed a/tree/deep/lib a/own a/edited; do
+for file in a/docs/{removed,replaced,unchanged} b/docs/removed a/tree/deep/lib a/own a/plain/deep/edited; do
     keep_open "$work/$file"
     openers+=("$opener")
 done
@@ -75,8 +75,11 @@ toystore backup "$work/backup.tar" || fail "the backup fails"
 ! tar -tf "$work/backup.tar" | grep reclaim || fail "the backup has the lists"
 says 0 "" collect
 
-head -c 600000 /dev/urandom | dd of="$work/b/edited" conv=notrunc,fsync bs=600000 iflag=fullblock status=none
-lists edited "${others[0]}" "a /a alive 600000 edited (old version)"
+head -c 600000 /dev/urandom | dd of="$work/b/plain/deep/edited" conv=notrunc,fsync bs=600000 iflag=fullblock status=none
+for path in plain plain/deep/edited; do
+    lists $path "${others[0]}" "a /a alive 600000 plain/deep/edited (old version)"
+done
+lists own "${others[@]}"
 
 # A mount that does not answer is still named.
 kill -STOP "${pid_of[b]}"
