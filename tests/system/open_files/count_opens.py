@@ -24,14 +24,15 @@ def counted(row: str, then_s: int = 0) -> Iterator[None]:
 
 
 paths = sorted(MOUNT.glob("tree/*/*"))
-with counted("short_opens", ANNOUNCED_S):
-    for first in range(0, 30, 10):
-        fds = [os.open(path, os.O_RDONLY) for path in paths[first:first + 10]]
-        time.sleep(1)
-        for fd in fds:
-            os.close(fd)
-with counted("long_opens", ANNOUNCED_S):
-    fds = [os.open(path, os.O_RDONLY) for path in paths]
+time.sleep(ANNOUNCED_S)
+fds = [os.open(path, os.O_RDONLY) for path in paths[:10]]
+with counted("closed_after_1_s", ANNOUNCED_S):
+    time.sleep(1)
+    for fd in fds:
+        os.close(fd)
+fds = [os.open(path, os.O_RDONLY) for path in paths]
+with counted("after_the_opens", ANNOUNCED_S):
+    pass
 with counted("idle_10_s", 10):
     pass
 with counted("reads"):
