@@ -117,8 +117,8 @@ void reclaim_store_next_list(struct fs *fs, struct backlog *backlog)
     char text[PART_KEY_SIZE_MAX];
     while (!list_empty(&backlog->to_store) && put->count < LIST_FILES_MAX &&
            items.size < LIST_SIZE_MAX) {
-        struct remains *remains =
-            container_of(list_pop_front(&backlog->to_store), struct remains, queued);
+        struct remains *remains = container_of(backlog->to_store.next, struct remains, queued);
+        list_remove(&remains->queued);
         remains->open++;
         put->members[put->count].remains = remains;
         put->members[put->count++].pieces = encode_item(remains, &items);

@@ -125,8 +125,8 @@ static bool may_start_pass(const struct garbage_collector *collector)
 static void start_passes(struct garbage_collector *collector)
 {
     while (!list_empty(&collector->queue) && works(collector) && may_start_pass(collector)) {
-        struct stored_list *list =
-            container_of(list_pop_front(&collector->queue), struct stored_list, link);
+        struct stored_list *list = container_of(collector->queue.next, struct stored_list, link);
+        list_remove(&list->link);
         collector->queued--;
         list->state = LIST_IN_PASS;
         list->idle_tick = collector->tick;
