@@ -436,6 +436,23 @@ static void an_open_small_file_stays_apart_from_a_large_one(void **state)
     check_large(a, "g", one, LARGE);
 }
 
+/* A file record outlives its last name for a moment, or until a repair if the remover is killed. */
+static void a_writer_continues_after_another_mount_has_promoted_and_removed_its_file(void **state)
+{
+    (void)state;
+    put_file(a, "f", "text");
+    uint64_t handle = open_file(a, "f", O_RDWR);
+    assert_int_equal(link_file(b, "f", "g"), 0);
+    double_set(&store.versions, slice_str("f"), NULL);
+    double_set(&store.versions, slice_str("g"), NULL);
+    assert_int_equal(write_at(a, handle, 0, "TE", 0), 0);
+    assert_int_equal(flush(a, handle), 0);
+    assert_int_equal(write_at(a, handle, 2, "X", 0), 0);
+    assert_string_equal(read_all(a, handle), "TEXt");
+    release(a, handle);
+    assert_int_equal(lookup(b, "f"), 0);
+}
+
 /* Both names refer to one record, which is to list all names that do. */
 static void a_large_file_keeps_all_its_names(void **state)
 {
@@ -688,6 +705,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_change_by_path_reaches_who_has_it_open),
         TEST(a_new_file_that_is_renamed_over_stays_with_its_writer),
+        TEST(a_writer_continues_after_another_mount_has_promoted_and_removed_its_file),
         TEST(pages_with_lost_bytes_are_dropped),
         TEST(the_kernel_is_told_to_forget_the_oldest_names),
         TEST(what_is_mounted_on_a_name_stays),

@@ -246,8 +246,8 @@ static bool is_orphan_record(const struct publication *publication,
 }
 
 /* Continues a conflict once the file's names are counted: reads the entry again if there are any.
- * With none, ends the publication as unlinked: the file was removed, or was renamed inline to a
- * name that this mount does not know. */
+ * With none, ends the publication as unlinked: the file was removed, and its record is about to be
+ * deleted, or it is NAME_UNVERIFIED and may have been renamed inline. */
 static void conflict_on_links_counted(void *arg, int error, unsigned count)
 {
     struct publication *publication = arg;

@@ -83,8 +83,8 @@ enum name_state name_state_after(enum name_state state, enum name_event event, b
         return NAME_UNVERIFIED;
     case NAME_ON_PROMOTED:
         return NAME_LINKED;
-    case NAME_ON_UNTRACEABLE: /* only a removal by this mount explains it */
-        return removed ? NAME_LINKED : NAME_UNVERIFIED;
+    case NAME_ON_UNTRACEABLE: /* the state already says whether another mount could rename it */
+        return removed ? NAME_LINKED : state;
     case NAME_ON_LAST_REMOVED:
         return NAME_DELETE_PENDING;
     default:
