@@ -84,6 +84,21 @@ static int complain_of_output(const struct tar_output *output)
     return EXIT_NO;
 }
 
+/* Keeps the file that a backup without an index is about to replace, if a chain may need it: the
+ * user may have forgotten --index. Returns 0 or a negative errno. */
+static int keep_archive_of_chain(struct tar_output *output)
+{
+    static const char suffix[] = ".replaced";
+    if (output->temporary == NULL || !chain_may_need(output->file))
+        return 0;
+    if (tar_output_move_aside(output, suffix) == 0)
+        client_say("warning: %s: a chain of incremental backups may need the former archive, so it "
+                   "is kept as %s%s; rename it back to continue that chain with --index, or else "
+                   "delete it",
+                   quote_name(output->file), quote_name(output->path.name), suffix);
+    return output->error;
+}
+
 /* Ends the archive, gives it its final name, and returns an exit status. If files could not be
  * read, the name gets request->incomplete_suffix, so that an incomplete archive never replaces one
  * that may be complete. */
@@ -97,7 +112,8 @@ static int publish(struct copier *copier, const struct backup_request *request, 
                                                      : EXIT_DONE;
     if (status != EXIT_DONE)
         return status;
-    if (tar_output_publish(output, complete ? "" : request->incomplete_suffix) < 0)
+    if ((complete && request->index == NULL && keep_archive_of_chain(output) < 0) ||
+        tar_output_publish(output, complete ? "" : request->incomplete_suffix) < 0)
         return complain_of_output(output);
     *ret_written = true;
     if (complete)
@@ -461,9 +477,7 @@ int backup_run(struct store_client *client, const struct backup_options *options
     command.is_recorded = *directory == '\0' && client->at == NULL;
     /* A fallback node that has never seen a file would report it as deleted. */
     remote_be_strict(client->remote);
-    int status = options->index                           ? open_index(&command, directory)
-                 : chain_may_replace(NULL, options->file) ? EXIT_DONE
-                                                          : EXIT_NO;
+    int status = options->index ? open_index(&command, directory) : EXIT_DONE;
     if (status == EXIT_DONE)
         status = back_up(&command, directory);
     index_file_close(&command.index_file);

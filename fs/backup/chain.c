@@ -184,30 +184,34 @@ static const char *reason_to_keep(const struct chain_link *next, const char *fil
 {
     struct label label = {0};
     bool is_archive = tar_reader_peek(file, &label);
-    if (label.state == LABEL_VALID && next == NULL && label.link.chain != 0)
-        return "it belongs to a chain of incremental backups, which may need it";
-    if (label.state == LABEL_VALID && next != NULL && is_needed(next, &label.link))
+    if (label.state == LABEL_VALID && is_needed(next, &label.link))
         return "the chain of this index needs this archive";
     if (label.state == LABEL_MALFORMED || access(file, R_OK) != 0)
-        return next != NULL
-                   ? "its label cannot be read, and the chain of this index may need it"
-                   : "its label cannot be read, and a chain of incremental backups may need it";
-    if (is_archive && label.state == LABEL_NONE && next != NULL &&
-        next->follows[0] == FOLLOWS_UNLABELLED)
+        return "its label cannot be read, and the chain of this index may need it";
+    if (is_archive && label.state == LABEL_NONE && next->follows[0] == FOLLOWS_UNLABELLED)
         return "it is from an earlier version, and the chain of this index may need it";
     return NULL;
 }
 
 bool chain_may_replace(const struct chain_link *next, const char *file)
 {
-    if ((next != NULL && next->follows[0] == FOLLOWS_NOTHING) || !is_regular_file(file))
+    if (next->follows[0] == FOLLOWS_NOTHING || !is_regular_file(file))
         return true;
     const char *why = reason_to_keep(next, file);
     if (why != NULL)
-        fprintf(stderr, "toystore: %s: not replaced: %s; give the new archive %s\n",
-                quote_name(file), why,
-                next != NULL ? "a name that sorts after the last one, or remove the index to start "
-                               "over with a full backup"
-                             : "another name, or delete this one first");
+        fprintf(stderr,
+                "toystore: %s: not replaced: %s; give the new archive a name that sorts after the "
+                "last one, or remove the index to start over with a full backup\n",
+                quote_name(file), why);
     return why == NULL;
+}
+
+bool chain_may_need(const char *file)
+{
+    struct label label = {0};
+    if (!is_regular_file(file))
+        return false;
+    tar_reader_peek(file, &label);
+    return (label.state == LABEL_VALID && label.link.chain != 0) ||
+           label.state == LABEL_MALFORMED || access(file, R_OK) != 0;
 }

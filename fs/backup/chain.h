@@ -43,8 +43,9 @@ void chain_advance(struct chain_position *position, const struct label *label, c
 bool chain_admits_all(struct chain_position *position, char *const *files);
 
 /* Returns true if the new archive `next` may overwrite `file`. Prints the reason and returns false
- * if its chain of backups may still need that file. `next` is NULL for a backup without an index,
- * which must replace no archive of any chain. */
+ * if its chain of backups may still need that file. */
 bool chain_may_replace(const struct chain_link *next, const char *file);
+/* Returns true if `file` is an archive of any chain, or a file whose label cannot be read. */
+bool chain_may_need(const char *file);
 
 #endif

@@ -269,6 +269,15 @@ int tar_output_end(struct tar_output *output)
     return output->error;
 }
 
+int tar_output_move_aside(struct tar_output *output, const char *suffix)
+{
+    const struct trusted_entry *path = &output->path;
+    char *name = base_format("%s%s", path->name, suffix);
+    output->error = renameat(path->directory, path->name, path->directory, name) == 0 ? 0 : -errno;
+    free(name);
+    return output->error;
+}
+
 int tar_output_publish(struct tar_output *output, const char *suffix)
 {
     if (output->temporary == NULL && output->fd > STDOUT_FILENO) {

@@ -49,7 +49,12 @@ done
 # ---- an archive that the chain needs is not replaced
 cp -r a a.before
 for n in 1 2 3; do exits 1 "needs this archive" backup "a/$n.tar" t --index a/index; done
-for n in 1 2 4; do exits 1 "belongs to a chain" backup "a/$n.tar" t; done
+for n in 1 2 4; do
+    exits 0 "kept as $n.tar.replaced" backup "a/$n.tar" t
+    exits 0 "" backup "a/$n.tar" t # replaces an archive of no chain
+    [ ! -s said ] || fail "a warning about an archive of no chain: $(cat said)"
+    mv "a/$n.tar.replaced" "a/$n.tar" || fail "the archive of the chain is not kept"
+done
 exits 0 "" backup single.tar t
 diff -r a a.before || fail "a refused backup has changed the chain"
 mkdir again && cp b/1.tar again/1.tar && cp b/2.tar again/2.tar
@@ -65,7 +70,8 @@ exits 1 "needs this archive" backup again/4.tar t --index again/index
 exits 0 "" restore again replaced && same replaced
 sed -i 's/"whole_store"/"whole_st0re"/' again/4.tar
 exits 1 "label cannot be read" backup again/4.tar t --index again/index
-exits 1 "label cannot be read" backup again/4.tar t
+exits 0 "kept as 4.tar.replaced" backup again/4.tar t
+mv again/4.tar.replaced again/4.tar
 
 # ---- a directory of archives
 refused "archive 2 is missing" a/{1,3}.tar

@@ -202,7 +202,6 @@ def local_files():
     run("backup", archive, "sources", "--index", index)
     no_wider(archive, set(), "a new archive")
     no_wider(index, set(), "an index")
-    os.unlink(archive)  # an archive of a chain is not replaced
     run("backup", archive, "sources")
     restrict(archive, 0o600, acl(6, 4, 0, 4, 0))
     limit = rights_of(archive)
