@@ -97,6 +97,7 @@ static const struct shape acl[] = {
                 TEXT("Permission"),
                 {"Grantee", CHILDREN(
                     TEXT("ID"), TEXT("DisplayName"), TEXT("URI"),
+                    TEXT("Type"), /* some SDKs repeat the attribute xsi:type as an element */
                     {"EmailAddress", .missing = no_grant})})})})},
     {0}};
 

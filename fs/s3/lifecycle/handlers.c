@@ -117,7 +117,7 @@ void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
 /* ---- the operations ---- */
 
 /* Terraform repeats its GET until this header has Amazon's default. It concerns only transitions,
- * so it is not stored, and operations.def refuses any other value. */
+ * which are refused, so the value in a PUT has no effect and is not stored. */
 static void reply_transition_default(struct s3_request *request)
 {
     s3_reply_header(request, "x-amz-transition-default-minimum-object-size",

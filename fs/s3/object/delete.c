@@ -136,7 +136,7 @@ static void deletion_on_stand_in(void *arg, const struct vfs_result *result)
     struct deletion *deletion = arg;
     struct s3_request *request = deletion->batch->request;
     const char *version = deletion->versioned.version;
-    struct version_id implied = version_id_implied();
+    struct version_id implied = version_id_implied(), id;
     int error = result->error;
     if (error == -EACCES && version) {
         deletion->why = "The version is protected by object lock.";
@@ -144,7 +144,7 @@ static void deletion_on_stand_in(void *arg, const struct vfs_result *result)
     } else if (error < 0 && error != -EACCES && error != -ESRCH && error != -ENOENT &&
                error != -EEXIST) {
         deletion_fail(deletion, result);
-    } else if (version && strcmp(version, "null") != 0) {
+    } else if (version && s3_version_read(version, &id) && !version_id_is_null(&id)) {
         deletion->versioned.marker = error == 0 ? version : NULL;
         deletion_end(deletion, S3_OK);
     } else {
@@ -162,7 +162,7 @@ static void deletion_on_inspected(void *arg, const struct vfs_result *found)
     struct s3_request *request = deletion->batch->request;
     const char *version = deletion->versioned.version;
     struct version_id id = {{0}};
-    bool names_version = version && version_id_parse(version, &id);
+    bool names_version = version && s3_version_read(version, &id);
     bool is_implicit = error == -ENOENT && found->error == 0 && S_ISDIR(found->attr.st_mode);
     if (error < 0 && error != -ENOENT)
         deletion_fail(deletion, found);
@@ -363,7 +363,7 @@ static enum s3_error check_version(const struct deletion *deletion)
         return S3_OK;
     if (!has_version_ids(deletion->batch->request, deletion->key))
         return S3_NO_SUCH_VERSION;
-    return version_id_parse(deletion->version, &id) ? S3_OK : S3_INVALID_VERSION;
+    return s3_version_read(deletion->version, &id) ? S3_OK : S3_INVALID_VERSION;
 }
 
 void s3_delete_object(struct s3_request *request)

@@ -39,7 +39,7 @@ struct s3_reopen *s3_reopen_new(struct s3_request *request, struct vfs_node *buc
                                  .mtime = found->attr.st_mtim};
     s3_object_describe(found, &object);
     memcpy(reopen->etag, object.etag, S3_ETAG_SIZE);
-    if (wanted == NULL || !version_id_parse(wanted, &reopen->id))
+    if (wanted == NULL || !s3_version_read(wanted, &reopen->id))
         reopen->id = versions_id_of_file(bucket, key, found->node);
     return reopen;
 }

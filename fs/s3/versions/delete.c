@@ -96,7 +96,7 @@ void s3_version_delete(struct s3_version_delete *removal)
 {
     struct s3_request *request = removal->request;
     if (removal->version) {
-        bool is_valid = version_id_parse(removal->version, &removal->id);
+        bool is_valid = s3_version_read(removal->version, &removal->id);
         assert(is_valid);
     } else if (request->settings.versioning == BUCKET_VERSIONING_ENABLED) {
         removal->id = version_id_new(s3_face(request));

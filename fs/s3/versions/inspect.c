@@ -17,7 +17,7 @@ struct inspection {
 
 bool s3_version_parse(struct s3_request *request, const char *text, struct version_id *ret)
 {
-    if (version_id_parse(text, ret))
+    if (s3_version_read(text, ret))
         return true;
     s3_fail(request, S3_INVALID_VERSION);
     return false;

@@ -12,6 +12,7 @@
 #include "wire/messages.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { INSPECTING_MAX = 32 };
 
@@ -252,14 +253,21 @@ static bool read_order(const char *text, uint64_t *ret)
     return text == NULL || (number_read(slice_str(text), ret) && *ret != 0);
 }
 
-/* Ends the request and returns false if the marker is malformed. */
-static bool read_marker(struct lister *lister, const char *text)
+/* Returns false if `text` is malformed. Leaves the numbers that it lacks unchanged. */
+static bool read_marker(const char *text, struct version_id *ret_id, uint64_t *ret_place,
+                        uint64_t *ret_returned)
 {
-    char *rest = s3_string(lister->request, slice_str(text));
-    const char *id = strsep(&rest, "-");
-    bool has_orders =
-        read_order(strsep(&rest, "-"), &lister->after_place) && read_order(rest, &lister->returned);
-    return s3_version_parse(lister->request, has_orders ? id : text, &lister->after);
+    char *copy = base_string(slice_str(text)), *rest = copy;
+    bool is_valid = version_id_parse(strsep(&rest, "-"), ret_id) &&
+                    read_order(strsep(&rest, "-"), ret_place) && read_order(rest, ret_returned);
+    free(copy);
+    return is_valid;
+}
+
+bool s3_version_read(const char *text, struct version_id *ret)
+{
+    uint64_t place, returned;
+    return read_marker(text, ret, &place, &returned);
 }
 
 static bool marker_is_listed_key(const struct s3_walk_query *query)
@@ -277,8 +285,10 @@ void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *qu
     struct lister *lister = s3_alloc(request, sizeof *lister);
     *lister = (struct lister){.request = request, .query = *query, .done = done, .arg = arg};
     lister->items = s3_alloc(request, (query->limit + 1) * sizeof *lister->items);
-    if (after && !read_marker(lister, after))
+    if (after && !read_marker(after, &lister->after, &lister->after_place, &lister->returned)) {
+        s3_fail(request, S3_INVALID_VERSION);
         return;
+    }
     bool continues_key = after && query->limit > 0 && marker_is_listed_key(query);
     if (continues_key && s3_has_stand_in(request, query->marker))
         s3_directory_history(request, query->marker, &lister->history, lister_on_history, lister);

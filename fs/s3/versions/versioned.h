@@ -40,7 +40,7 @@ void s3_object_inspect(struct s3_request *request, enum versions_access access, 
 /* Like vfs_inspect_open() of the request's copy source, which is in `bucket`. */
 void s3_source_inspect(struct s3_request *request, struct vfs_node *bucket, vfs_done_fn *done,
                        void *arg);
-/* Parses a version ID. Ends the request and returns false if it is malformed. */
+/* Like s3_version_read(), but ends the request and returns false if it is malformed. */
 bool s3_version_parse(struct s3_request *request, const char *text, struct version_id *ret);
 const char *s3_version_text(struct s3_request *request, const struct version_id *id);
 /* Ends a request that has named a delete marker, or has found one as the current version. */
@@ -132,6 +132,9 @@ struct s3_walk_query;
 void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *query,
                       const char *after, void (*done)(void *arg, const struct s3_page *page),
                       void *arg);
+/* Parses a version ID, or a NextVersionIdMarker, which stands for the version that it follows.
+ * Returns false if `text` is neither. */
+bool s3_version_read(const char *text, struct version_id *ret);
 /* Returns the NextVersionIdMarker of a page that ends with `last`. */
 const char *s3_versions_marker(struct s3_request *request, const struct s3_listed *last);
 

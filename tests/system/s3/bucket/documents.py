@@ -20,8 +20,8 @@ CORS = ("<CORSConfiguration><CORSRule><ID>a</ID><AllowedOrigin>*</AllowedOrigin>
 ACL = ('<AccessControlPolicy xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"><Owner><ID>toystore</ID></Owner>'
        '<AccessControlList><Grant><Grantee xsi:type="CanonicalUser"><ID>toystore</ID><DisplayName>me</DisplayName>'
        '</Grantee><Permission>FULL_CONTROL</Permission></Grant><Grant><Grantee xsi:type="Group">'
-       "<URI>http://acs.amazonaws.com/groups/global/AllUsers</URI></Grantee><Permission>READ</Permission></Grant>"
-       "</AccessControlList></AccessControlPolicy>")
+       "<URI>http://acs.amazonaws.com/groups/global/AllUsers</URI><Type>Group</Type></Grantee>"
+       "<Permission>READ</Permission></Grant></AccessControlList></AccessControlPolicy>")
 LIFECYCLE = (f"<LifecycleConfiguration><Rule><ID>a</ID><Status>Enabled</Status><Filter><And><Prefix>p</Prefix>{TAG}"
              "<ObjectSizeLessThan>9</ObjectSizeLessThan></And></Filter><Expiration><Days>9</Days></Expiration>"
              "<NoncurrentVersionExpiration><NoncurrentDays>9</NoncurrentDays></NoncurrentVersionExpiration>"
@@ -122,10 +122,9 @@ def test_uploads_announce_their_rules(bucket):
     rules = ("<LifecycleConfiguration><Rule><ID>up</ID><Status>Enabled</Status><Filter><Prefix>up/</Prefix></Filter>"
              "<Expiration><Days>9</Days></Expiration><AbortIncompleteMultipartUpload><DaysAfterInitiation>2"
              "</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>")
-    for status, size in (501, "varies_by_storage_class"), (200, "all_storage_classes_128K"):
-        bucket.get("", query={"lifecycle": ""}, via=0).expect(404)
+    for size in "varies_by_storage_class", "all_storage_classes_128K":
         headers = {"x-amz-transition-default-minimum-object-size": size}
-        bucket.request("PUT", "", {"lifecycle": ""}, headers, rules).expect(status)
+        bucket.request("PUT", "", {"lifecycle": ""}, headers, rules).expect(200)
     start, upload = time.time(), Upload(bucket, "up/k")
     for response in bucket.request("POST", "up/k", {"uploads": ""}), upload.request("GET"):
         equal(response.headers["x-amz-abort-rule-id"], "up")

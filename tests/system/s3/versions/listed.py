@@ -112,4 +112,16 @@ def test_a_bare_version_id_as_a_marker(bucket):
         bucket.request("GET", "", {"versions": "", **marker, "version-id-marker": text}).expect(400, "InvalidArgument")
 
 
+def test_a_marker_as_a_version_id(bucket):
+    set_versioning(bucket).expect(200)
+    ids = [put(bucket, "k", data) for data in (b"old", b"new")]
+    marker = bucket.request("GET", "", {"versions": "", "max-keys": "1"}).xml.findtext("NextVersionIdMarker")
+    put(bucket, "k", b"newest")
+    response = bucket.get("k", query={"versionId": marker}).expect(200)
+    equal((response.body, response.headers["x-amz-version-id"]), (b"new", ids[1]))
+    bucket.get("k", query={"versionId": marker + "-x"}).expect(400, "InvalidArgument")
+    delete(bucket, "k", marker).expect(204)
+    equal(history(bucket)[1:], [("k", ids[0])])
+
+
 run(globals())
