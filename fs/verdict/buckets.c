@@ -17,8 +17,8 @@ static void warn_of(struct judgement *judgement, const struct displaced_bucket *
                     "rename it back, or if that was intended, enable its versioning again with "
                     "PutBucketVersioning",
                     warning_path(former), warning_path(name));
-    else
-        warning_add(judgement, KIND_locked_bucket_moved, WARNING_PLAIN, NULL,
+    else /* only a bucket without versions can be removed, so no locked object is hidden */
+        warning_add(judgement, KIND_locked_bucket_moved, WARNING_ADVISORY, NULL,
                     "the S3 bucket %s had object lock and was removed without S3, so uploads to "
                     "its name fail or may not be locked" REMEDY
                     "give that name a bucket with object lock again; you can then delete it with "

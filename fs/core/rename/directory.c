@@ -18,7 +18,6 @@
 #include "fs/core/requests/promote.h"
 #include "fs/core/requests/requests.h"
 #include "fs/core/store/bucket_mark.h"
-#include "fs/core/store/bucket_name.h"
 
 #include <stdlib.h>
 
@@ -247,7 +246,7 @@ static void move_read_target(struct fs_move *move)
     move_read_entry(move, move->to, TOYSTORE_TOMBSTONE, move_on_target_read);
 }
 
-/* ---- rejecting the move of a bucket with versions to where S3 does not serve it ----
+/* ---- rejecting the move of a bucket with versions out of the top level ----
  *
  * The bucket is sealed as for rmdir. A first version that the check has missed then either removes
  * the seal, so that the rename starts again, or finds the bucket moved and is withdrawn. */
@@ -271,19 +270,18 @@ static bool is_staged(const struct fs_move *move)
     return transient_setting(directory_at(move->fs, key_parent_of(move->to))) == SNAPSHOTS_STAGING;
 }
 
-/* A bucket that has a hidden name already may get any other at the top level. */
-static bool hides_bucket(const struct seen *seen, struct slice from, struct slice to)
+static bool leaves_top_level(const struct seen *seen, struct slice from, struct slice to)
 {
     return seen_has_bucket_mark(seen) && key_parent_of(from).size == 0 &&
-           (bucket_key_is_served(from) ? !bucket_key_is_served(to) : key_parent_of(to).size > 0);
+           key_parent_of(to).size > 0;
 }
 
 static void move_check_bucket(struct fs_move *move)
 {
-    if (hides_bucket(&move->source, move->from, move->to) && !is_staged(move))
+    if (leaves_top_level(&move->source, move->from, move->to) && !is_staged(move))
         dir_seal_without_versions(move->fs, move->from, &move->source, move_on_bucket_checked,
                                   move);
-    else if (move->exchange && hides_bucket(&move->target, move->to, move->from))
+    else if (move->exchange && leaves_top_level(&move->target, move->to, move->from))
         dir_seal_without_versions(move->fs, move->to, &move->target, move_on_bucket_checked, move);
     else
         move_check_ancestors(move);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# No rename hides a bucket's versions from S3, and a bucket with object lock cannot lose its name
-# without a warning.
+# A bucket with versions stays at the top level and keeps them under any name, and a bucket with
+# object lock cannot lose its name without a warning.
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
@@ -32,16 +32,32 @@ request PUT /versioned
 enable_versioning versioned
 for bucket in vault versioned; do request PUT "/$bucket/key" "@$work/enabled"; done
 
-# ---- names that S3 does not serve
+# ---- moves out of the top level
 mkdir .hidden plain
-touch .file
+touch .hidden/file
 for bucket in vault versioned; do
-    for name in .x lost+found $'\xff' .hidden plain/below; do is_refused "$bucket" "$name"; done
-    is_refused "$bucket" .hidden 2
-    is_refused .hidden "$bucket" 2
-    is_refused .file "$bucket" 2
+    is_refused "$bucket" plain/below
+    is_refused "$bucket" .hidden/file 2
+    is_refused .hidden/file "$bucket" 2
 done
 is_quiet "after refused renames"
+
+# ---- names that S3 does not serve
+request PUT /versioned/key "@$work/enabled"
+for name in .x lost+found $'\xff'; do
+    renames versioned "$name"
+    ! rm -rf "$name" 2>/dev/null || die "the versions are removed with the hidden bucket"
+    ts 1 backup --live "$work/hidden.tar" || die "no backup of a hidden bucket"
+    [ "$(tar -tf "$work/hidden.tar" | grep -c '^.toystore/buckets/.*\.[0-9a-f]\{32\}$')" = 2 ] ||
+        fail "the backup lacks versions: $(tar -tf "$work/hidden.tar")"
+    renames "$name" versioned
+done
+request GET "/versioned?versions"
+[ "$(grep -o "<Version>" "$work/answer" | wc -l)" = 2 ] || fail "versions are lost: $(cat "$work/answer")"
+renames vault .vault
+is_loud "about a hidden bucket"
+renames .vault vault
+warning_ended 1 locked_bucket_moved
 
 # ---- a bucket that has such a name, as from an older release, can get a better one
 ts 1 backup "$work/vault.tar" vault || die "backup"
@@ -84,7 +100,8 @@ is_quiet "although the name has object lock again"
 for removal in "rmdir archive" "ts 1 rm archive" "mv -T plain archive" "mv archive .hidden/"; do
     $removal || die "$removal"
     mkdir -p archive plain
-    is_loud "after $removal"
+    warning_raised 1 locked_bucket_moved
+    wait_for 60 ts 1 status || fail "status fails after $removal, although nothing was locked"
     enable_versioning archive
     echo '<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>' >"$work/lock"
     request PUT "/archive?object-lock" "@$work/lock"
