@@ -109,6 +109,12 @@ static void on_publish(void *arg, void (*done)(void *done_arg), void *done_arg)
     deferred_publish(node->sweep->fs, done, done_arg);
 }
 
+static void on_report_usage(void *arg, void (*done)(void *done_arg), void *done_arg)
+{
+    struct toystore *node = arg;
+    deferred_report_usage(node->sweep->fs, done, done_arg);
+}
+
 static bool has_cleanups(void *sweep)
 {
     return leftover_sweep_has_cleanups(sweep);
@@ -173,6 +179,7 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
                                        .unnamed = on_unnamed,
                                        .file_request = on_file_request,
                                        .publish = on_publish,
+                                       .report_usage = on_report_usage,
                                        .changed = on_changed,
                                        .arg = node};
     int status = node_open(config, more, &callbacks, &node->driver, error, error_size);

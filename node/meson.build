@@ -246,6 +246,7 @@ core_names = [
   'core/coord/usage/coord_sum_lookup.c',
   'core/coord/usage/coord_sum_members.c',
   'core/coord/usage/coord_sum_round.c',
+  'core/coord/usage/quota_gather.c',
   'core/coord/usage/quota_relay.c',
   'core/ask/ask.c',
   'core/ask/ask_answer.c',

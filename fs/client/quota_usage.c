@@ -2,6 +2,7 @@
 #include "client/quota_usage.h"
 
 #include "base/quote.h"
+#include "client/cluster_version.h"
 
 #include <stdio.h>
 
@@ -36,6 +37,14 @@ bool usage_ask(struct remote *remote, const struct quota_item *item,
     bool is_alive = remote_call(remote, &use, usage_on_reply, ret);
     buf_free(&value);
     return is_alive;
+}
+
+bool usage_gather(struct store_client *client)
+{
+    struct quota_usage unused;
+    return !cluster_allows(client, PROTOCOL_GATHERED_USAGE) ||
+           usage_ask(client->remote, &(struct quota_item){.prefix = slice_str("")},
+                     (struct use_aged_request){.action = USE_GATHER}, &unused);
 }
 
 const char *usage_describe(const struct quota_usage *usage)

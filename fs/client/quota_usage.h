@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_FS_CLIENT_QUOTA_USAGE_H
 #define TOYSTORE_FS_CLIENT_QUOTA_USAGE_H
 
+#include "client/client.h"
 #include "client/remote.h"
 #include "rules/quota.h"
 
@@ -18,6 +19,9 @@ struct quota_usage {
  * false if the connection is lost. */
 bool usage_ask(struct remote *remote, const struct quota_item *item,
                struct use_aged_request request, struct quota_usage *ret);
+/* Has all members read the list of quotas and report their changes, if the cluster supports that.
+ * Returns false if the connection is lost. */
+bool usage_gather(struct store_client *client);
 /* The callback of a quota_request() whose argument is a `struct quota_usage`. */
 toystore_done_fn usage_on_reply;
 /* Returns the age of the usage, or why there is none. The text is valid until the next call. */

@@ -93,8 +93,9 @@ static void publish_on_done(void *arg)
 static void publish_action(struct driver *driver, const struct action *action)
 {
     struct file_request request = {driver, action->resume};
-    driver->options.publish(driver->options.arg, publish_on_done,
-                            base_copy(&request, sizeof request));
+    const struct driver_options *options = &driver->options;
+    (action->type == ACTION_PUBLISH ? options->publish : options->report_usage)(
+        options->arg, publish_on_done, base_copy(&request, sizeof request));
 }
 
 static void carry_out(struct driver *driver, struct action *action)
@@ -154,6 +155,7 @@ static void carry_out(struct driver *driver, struct action *action)
         }
         break;
     case ACTION_PUBLISH:
+    case ACTION_REPORT_USAGE:
         publish_action(driver, action);
         break;
     case ACTION_FILE_REQUEST:

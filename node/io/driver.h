@@ -46,6 +46,8 @@ struct driver_options {
                          void *done_arg);
     /* Publishes the changes that the file layer has deferred; `done` once, never from inside. */
     void (*publish)(void *arg, void (*done)(void *done_arg), void *done_arg);
+    /* Like `publish`, for the file layer's reports to the counters of quotas. */
+    void (*report_usage)(void *arg, void (*done)(void *done_arg), void *done_arg);
     /* Somebody else has changed something in a directory that is followed. */
     void (*changed)(void *arg, const struct toystore_changed *changed);
     void *arg;

@@ -17,7 +17,8 @@ enum quota_kind { QUOTA_BYTES, QUOTA_FILES, QUOTA_KINDS };
 enum use_action {
     USE_REPORT, /* from a writer */
     USE_SHOW,   /* brings no recount forward, but starts the first count */
-    USE_FORGET  /* deletes the stored usage */
+    USE_FORGET, /* deletes the stored usage */
+    USE_GATHER  /* to the command's node, for no single quota: has all members report now */
 };
 
 /* ---- reports ---- */

@@ -144,6 +144,7 @@ static void act(struct world *world, struct action *action)
     case ACTION_UNNAMED:
     case ACTION_FILE_REQUEST:
     case ACTION_PUBLISH:
+    case ACTION_REPORT_USAGE:
     case ACTION_CHANGED:
     case ACTION_LOG:
         break;

@@ -776,6 +776,7 @@ static void act(unsigned node, struct action *action)
             deliver(node, EVENT_SCRATCH, 10)->resume = action->resume;
         break;
     case ACTION_PUBLISH:
+    case ACTION_REPORT_USAGE:
         deliver(node, EVENT_FILE_RESULT, 10 + cluster.nodes[node].publication_us)->resume =
             action->resume;
         break;

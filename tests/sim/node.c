@@ -192,6 +192,7 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
         movers_on_file_request(sim, node, action);
         break;
     case ACTION_PUBLISH:
+    case ACTION_REPORT_USAGE:
         sim_at_node(sim, sim->now_us + 1, node_fire, node)->event =
             (struct core_event){.type = EVENT_FILE_RESULT, .resume = action->resume};
         break;

@@ -23,7 +23,7 @@ static const char *const action_names[] = {
     [ACTION_LOG] = "log",           [ACTION_STOP] = "stop",       [ACTION_UNNAMED] = "unnamed",
     [ACTION_CHANGED] = "changed",   [ACTION_PURGE] = "purge",     [ACTION_BODY] = "body",
     [ACTION_FILE_REQUEST] = "file request", [ACTION_WORK] = "work", [ACTION_SCRATCH] = "scratch",
-    [ACTION_PUBLISH] = "publish"};
+    [ACTION_PUBLISH] = "publish",   [ACTION_REPORT_USAGE] = "report usage"};
 
 static void hash_u64(struct sim *sim, uint64_t value)
 {

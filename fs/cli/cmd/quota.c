@@ -31,13 +31,13 @@ static void use_on_sums(void *arg, const struct toystore_result *result)
                                                : toystore_status_meaning(result->status));
 }
 
-/* An older counter has no stored usage, and may take too long to reply. */
+/* An older counter has no stored usage, and an older command reports none of its changes. */
 static bool use_of(struct cli *cli, const struct quota_item *item, struct quota_usage *ret)
 {
-    if (!usage_ask(cli->client.remote, item, (struct use_aged_request){.action = USE_SHOW}, ret))
-        return false;
-    return ret->state != USAGE_UNKNOWN || cluster_allows(&cli->client, PROTOCOL_STORED_USAGE) ||
-           usage_count(cli->client.remote, item->prefix, 0, use_on_sums, ret);
+    *ret = (struct quota_usage){.state = USAGE_UNKNOWN};
+    if (!cluster_allows(&cli->client, PROTOCOL_STORED_USAGE))
+        return usage_count(cli->client.remote, item->prefix, 0, use_on_sums, ret);
+    return usage_ask(cli->client.remote, item, (struct use_aged_request){.action = USE_SHOW}, ret);
 }
 
 static void print_number(uint64_t number, bool known)
@@ -76,7 +76,7 @@ static int show(struct cli *cli, const struct stored_quotas *list, const struct 
 {
     json_t *all = json_array();
     size_t shown = 0;
-    bool alive = true;
+    bool alive = list->count == 0 || usage_gather(&cli->client);
     int status = EXIT_DONE;
     for (size_t i = 0; alive && i < list->count; i++) {
         struct quota_item named = list->items[i];
@@ -97,7 +97,7 @@ static int show(struct cli *cli, const struct stored_quotas *list, const struct 
         if (!cli->json)
             print_item(item, &use,
                        directory_has_moved(&cli->client, &item->file, item->path, "quota"));
-        if (cli->json ? !is_known || use.problem[0] != '\0' : !isatty(STDOUT_FILENO))
+        if ((!is_known || use.problem[0] != '\0') && (cli->json || !isatty(STDOUT_FILENO)))
             client_say("%s/: %s", quote_name_bytes(item->path), usage_describe(&use));
         json_t *one = item_json(item);
         json_object_set_new(one, "bytes_used", json_integer((json_int_t)use.bytes));

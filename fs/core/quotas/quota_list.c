@@ -235,10 +235,10 @@ static void list_on_read(void *arg, const struct toystore_result *result)
     waitq_wake(&quotas->waiting, 0);
 }
 
-void quotas_refresh_list(struct fs *fs)
+void quotas_read_list(struct fs *fs)
 {
     struct quotas *quotas = fs->quotas;
-    if (list_is_fresh(fs) || quotas->looking || !fs_allows(fs, PROTOCOL_QUOTAS))
+    if (quotas->looking)
         return;
     quotas->looking = true;
     struct toystore_request request = {.type = TOYSTORE_GET,
@@ -246,6 +246,12 @@ void quotas_refresh_list(struct fs *fs)
                                        .deadline_ms =
                                            quotas_are_enforced(fs) ? 0 : LIST_DEADLINE_MS};
     fs_submit(fs, &request, list_on_read, fs);
+}
+
+void quotas_refresh_list(struct fs *fs)
+{
+    if (!list_is_fresh(fs) && fs_allows(fs, PROTOCOL_QUOTAS))
+        quotas_read_list(fs);
 }
 
 void quotas_free_list(struct quotas *quotas)

@@ -153,3 +153,58 @@ void quotas_flush(struct fs *fs)
         flush_quota(fs, quotas->all[i]);
     }
 }
+
+/* ---- a flush that a command waits for ---- */
+
+struct gathering {
+    struct fs *fs;
+    size_t next; /* the first quota whose reports may not have ended */
+    waitq_fn *done;
+    void *arg;
+};
+
+static void gather_on_report(void *arg, int error)
+{
+    struct gathering *gathering = arg;
+    const struct quotas *quotas = gathering->fs->quotas;
+    (void)error;
+    while (gathering->next < quotas->count && !quotas->all[gathering->next]->asking)
+        gathering->next++;
+    if (gathering->next < quotas->count) {
+        waitq_add(&quotas->all[gathering->next]->waiting, gather_on_report, gathering);
+        return;
+    }
+    gathering->done(gathering->arg, 0);
+    free(gathering);
+}
+
+static void gather_on_list(void *arg, int error)
+{
+    const struct gathering *gathering = arg;
+    quotas_flush(gathering->fs);
+    gather_on_report(arg, error);
+}
+
+static void gather_read_list(void *arg, int error)
+{
+    const struct gathering *gathering = arg;
+    (void)error;
+    waitq_add(&gathering->fs->quotas->waiting, gather_on_list, arg);
+    quotas_read_list(gathering->fs);
+}
+
+void quotas_gather(struct fs *fs, waitq_fn *done, void *arg)
+{
+    struct quotas *quotas = fs->quotas;
+    if (quotas == NULL ||
+        (quotas->looked_ns == 0 && !quotas->looking && quotas->unlisted.count == 0)) {
+        done(arg, 0);
+        return;
+    }
+    struct gathering *gathering = base_alloc(sizeof *gathering);
+    *gathering = (struct gathering){.fs = fs, .done = done, .arg = arg};
+    if (quotas->looking) /* that read may be older than the latest quota */
+        waitq_add(&quotas->waiting, gather_read_list, gathering);
+    else
+        gather_read_list(gathering, 0);
+}

@@ -17,6 +17,9 @@ void quotas_new(struct fs *fs);
 void quotas_free(struct fs *fs);
 /* Reports the pending changes now. That has ended when the file system is idle. */
 void quotas_flush(struct fs *fs);
+/* Reads the list of quotas again, reports the pending changes, and then calls `done` with 0, also
+ * if a report has failed. Calls it before returning if this file system has never read the list. */
+void quotas_gather(struct fs *fs, waitq_fn *done, void *arg);
 
 /* Returns true if this directory itself has a quota, according to the cached list. */
 bool quotas_is_set(struct fs *fs, struct slice directory);

@@ -62,6 +62,8 @@ bool quotas_include(const struct above *above, const struct quota *quota);
 /* Returns the quota of the directory with this FILEID; NULL if it has none, or no longer has
  * one. */
 struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op *file);
+/* Reads the list in the background, unless a read is in flight. Its end wakes quotas->waiting. */
+void quotas_read_list(struct fs *fs);
 /* Rereads the list in the background if it is outdated. */
 void quotas_refresh_list(struct fs *fs);
 /* Accounts for a change in the quotas on and above `directory`, known or not. Leaves out those that

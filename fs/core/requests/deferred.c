@@ -5,13 +5,15 @@
 
 #include "fs/core/content/content.h"
 #include "fs/core/inodes/inode.h"
+#include "fs/core/quotas/quotas.h"
 #include "fs/core/store/leftovers.h"
 
 #include <stdlib.h>
 
 struct process_wait {
     struct fs *fs;
-    size_t pending; /* file systems */
+    void (*begin)(struct process_wait *process, struct fs *fs); /* for each file system */
+    size_t pending;                                             /* file systems */
     void (*done)(void *arg);
     void *arg;
 };
@@ -60,21 +62,38 @@ static void fs_begin(struct process_wait *process, struct fs *fs)
     fs_on_file(wait, 0);
 }
 
+static void usage_on_reported(void *arg, int error)
+{
+    (void)error;
+    process_count_down(arg);
+}
+
+static void usage_begin(struct process_wait *process, struct fs *fs)
+{
+    process->pending++;
+    quotas_gather(fs, usage_on_reported, process);
+}
+
 static void process_begin(void *arg)
 {
     struct process_wait *process = arg;
     struct leftovers *leftovers = process->fs->face.leftovers;
     if (leftovers == NULL)
-        fs_begin(process, process->fs);
+        process->begin(process, process->fs);
     else
         LIST_ITEMS (struct fs, fs, &leftovers->file_systems, sibling)
-            fs_begin(process, fs);
+            process->begin(process, fs);
     process_count_down(process);
 }
 
 void deferred_publish(struct fs *fs, void (*done)(void *arg), void *arg)
 {
-    struct process_wait *process = base_alloc(sizeof *process);
-    *process = (struct process_wait){.fs = fs, .pending = 1, .done = done, .arg = arg};
-    fs_pause(fs, 0, process_begin, process);
+    struct process_wait process = {fs, fs_begin, 1, done, arg};
+    fs_pause(fs, 0, process_begin, base_copy(&process, sizeof process));
+}
+
+void deferred_report_usage(struct fs *fs, void (*done)(void *arg), void *arg)
+{
+    struct process_wait process = {fs, usage_begin, 1, done, arg};
+    fs_pause(fs, 0, process_begin, base_copy(&process, sizeof process));
 }

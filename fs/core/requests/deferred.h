@@ -1,6 +1,6 @@
 /* deferred: publishes the changes that a file system has acknowledged but put off, so that a
  * snapshot has them (PROTOCOL 12, "Deferred changes"). These are files whose close did not wait,
- * and the times of directories. */
+ * and the times of directories. Reports to the counters of quotas are put off too. */
 #ifndef TOYSTORE_FS_REQUESTS_DEFERRED_H
 #define TOYSTORE_FS_REQUESTS_DEFERRED_H
 
@@ -10,5 +10,7 @@ struct fs;
  * so far are published, or have failed. Later changes do not delay it. Calls `done` exactly once,
  * never before returning. */
 void deferred_publish(struct fs *fs, void (*done)(void *arg), void *arg);
+/* Like deferred_publish(), for the reports to the counters of quotas (quotas_gather()). */
+void deferred_report_usage(struct fs *fs, void (*done)(void *arg), void *arg);
 
 #endif

@@ -43,6 +43,7 @@ struct coord {
     size_t own_bytes;
     struct timer own_timer;
     struct quota_relay *quota_relay; /* usage/quota_relay.c */
+    struct quota_gathers *quota_gathers; /* usage/quota_gather.c */
     struct sent_value *sent_values; /* put/sent_values.c */
     struct relays *relays;          /* relay/relay_priv.h */
     struct {
@@ -91,6 +92,7 @@ void settle_refuse(struct core *core, settle_done_fn *done, uint64_t handle, uin
     P(sent_values)                                                                                 \
     P(name_log)                                                                                    \
     P(chunk_copy)                                                                                  \
+    P(quota_gather)                                                                                \
     P(quota_relay)                                                                                 \
     P(relay)                                                                                       \
     P(relay_serve)                                                                                 \

@@ -129,6 +129,7 @@ enum action_type {
     ACTION_FILE_REQUEST, /* resume, request: a simple put or delete that needs the file layer
                             (fs/vfs/simple.h) */
     ACTION_PUBLISH, /* resume: publish the deferred changes (fs/core/requests/deferred.h) */
+    ACTION_REPORT_USAGE, /* resume: report the changes below quotas now (the same header) */
     ACTION_CHANGED, /* changed, in key: what somebody else did in a directory that is followed */
     ACTION_READY,   /* the node serves */
     ACTION_LOG,     /* level (0 error .. 3 debug), text */

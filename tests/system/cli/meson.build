@@ -20,6 +20,7 @@ cli_tests = [
   'put_stream',
   'quota',
   'quota_counts',
+  'quota_exact',
   'report_command',
   'report_failures',
   'ring_plan',

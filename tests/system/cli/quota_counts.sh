@@ -39,7 +39,7 @@ restart
 ts 1 --json quota 2>/dev/null | grep -q '"counted": false, "counting": true, "age_seconds": null' || fail "as JSON: $(ts 1 --json quota)"
 ts 1 --json status | grep -qF '"quotas_uncounted": [{"path": "photos", "counting": true}]' || fail "status as JSON"
 wait_for 120 uses "$base" || die "the count does not end: $(ts 1 quota 2>&1)"
-ts 1 quota 2>&1 | grep -q "counted [0-9]* s ago" || fail "no age: $(ts 1 quota 2>&1)"
+ts 1 --json quota | grep -q '"age_seconds": [0-9]' || fail "no age: $(ts 1 --json quota)"
 ts 1 --json status | grep -qF '"quotas_uncounted": []' || fail "status still mentions the count"
 
 if [ -n "${DIRECTORIES:-}" ]; then

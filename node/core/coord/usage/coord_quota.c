@@ -86,6 +86,12 @@ void coord_use(struct core *core, const struct toystore_request *request, ask_do
                    "some members of the cluster are older and know no quotas");
         return;
     }
+    struct use_aged_request asked;
+    if (use_aged_request_decode(slice_public(request->value), &asked) &&
+        asked.action == USE_GATHER) {
+        quota_gather(core, done, handle);
+        return;
+    }
     node_id first = coord_first_replica(core, slice_public(request->key));
     struct coord_use *use = first != 0 ? pool_new(&core->coord->uses, &own) : NULL;
     if (use == NULL) {

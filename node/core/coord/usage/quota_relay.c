@@ -19,13 +19,35 @@ struct relay_call {
     struct quota_report report;
 };
 
+struct relay_flush {
+    quota_flushed_fn *done;
+    uint64_t handle;
+};
+
 struct quota_relay {
     enum { RELAY_IDLE, RELAY_GATHERING, RELAY_READING } state;
     struct timer timer;
     struct map changes; /* prefix -> struct quota_report */
     struct map limited; /* the prefixes in the last list of quotas */
     struct pool calls;
+    struct buf flushes; /* of struct relay_flush */
 };
+
+/* Ends the flushes once the list has been read and no report is in flight. */
+static void end_flushes(struct core *core)
+{
+    struct quota_relay *relay = core->coord->quota_relay;
+    if (relay->state == RELAY_READING || relay->calls.count > 0)
+        return;
+    struct buf flushes = relay->flushes;
+    struct relay_flush flush;
+    relay->flushes = (struct buf){0};
+    for (size_t at = 0; at < flushes.size; at += sizeof flush) {
+        memcpy(&flush, flushes.blob->data + at, sizeof flush);
+        flush.done(core, flush.handle);
+    }
+    buf_free(&flushes);
+}
 
 static void clear_changes(struct map *changes)
 {
@@ -43,6 +65,7 @@ static void report_on_reply(struct core *core, uint64_t handle,
         quota_relay_add(core, blob_slice(call.prefix), &call.report);
     }
     blob_unref(&call.prefix);
+    end_flushes(core);
 }
 
 static void report(struct core *core, const struct quota_item *item,
@@ -66,6 +89,7 @@ static void list_on_get(struct core *core, uint64_t handle, const struct toystor
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
         if (relay->changes.count > 0 && result->status != TOYSTORE_IO)
             quota_relay_refresh(core);
+        end_flushes(core);
         return;
     }
     if (result->status == TOYSTORE_OK &&
@@ -80,6 +104,7 @@ static void list_on_get(struct core *core, uint64_t handle, const struct toystor
             report(core, &item, change);
     }
     clear_changes(&relay->changes);
+    end_flushes(core);
 }
 
 static void relay_on_timer(struct core *core, struct timer *timer)
@@ -98,6 +123,16 @@ void quota_relay_refresh(struct core *core)
         return;
     relay->state = RELAY_GATHERING;
     timer_set_after_ms(core, &relay->timer, GATHER_MS, relay_on_timer);
+}
+
+void quota_relay_flush(struct core *core, quota_flushed_fn *done, uint64_t handle)
+{
+    struct quota_relay *relay = core->coord->quota_relay;
+    buf_append(&relay->flushes, &(struct relay_flush){done, handle}, sizeof(struct relay_flush));
+    if (relay->state == RELAY_READING)
+        return;
+    timer_cancel(core, &relay->timer);
+    relay_on_timer(core, &relay->timer);
 }
 
 bool quota_relay_knows(const struct core *core, struct slice prefix)
@@ -136,5 +171,6 @@ void coord_quota_relay_free_all(struct coord *coord)
     pool_free(&relay->calls);
     clear_changes(&relay->changes);
     map_free(&relay->limited);
+    buf_free(&relay->flushes);
     free(relay);
 }

@@ -27,5 +27,14 @@ void quota_relay_add(struct core *core, struct slice prefix, const struct quota_
 bool quota_relay_knows(const struct core *core, struct slice prefix);
 /* Makes this node read the list of quotas again soon. */
 void quota_relay_refresh(struct core *core);
+/* Reads the list of quotas and reports the noted changes now. Calls `done` once those reports have
+ * ended, never before it returns. */
+typedef void quota_flushed_fn(struct core *core, uint64_t handle);
+void quota_relay_flush(struct core *core, quota_flushed_fn *done, uint64_t handle);
+
+/* Calls `done` once all live members have reported their changes, or have not answered in time. */
+void quota_gather(struct core *core, ask_done_fn *done, uint64_t handle);
+/* Serves METHOD_GATHER. */
+void quota_gather_handle(struct core *core, const struct rpc_request *request);
 
 #endif

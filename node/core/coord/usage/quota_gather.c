@@ -1,0 +1,104 @@
+/* quota_gather: has every member read the list of quotas and report its changes now, instead of
+ * within 2 s, so that a usage which is read next includes them (PROTOCOL 15, "Reports").
+ *
+ * Normal path: one Gather request goes to each live member. The member flushes its file layer and
+ * then its relay, and replies. A member that is silent, or whose counter is, is left out. */
+#include "core/coord/coord_priv.h"
+#include "core/coord/usage/usage.h"
+#include "core/members/members.h"
+#include "core/members/protocol.h"
+
+#include <stdlib.h>
+
+enum {
+    GATHERS_MAX = 1024,
+    GATHER_TIMEOUT_MS = 2500 /* by then, a running member has sent its periodic report anyway */
+};
+
+struct asking {
+    ask_done_fn *done;
+    uint64_t handle;
+};
+
+struct quota_gathers {
+    struct pool asked;  /* of struct asking */
+    struct pool served; /* of struct rpc_origin */
+};
+
+/* ---- at a member ---- */
+
+static void serve_on_relay_flushed(struct core *core, uint64_t handle)
+{
+    struct pool *served = &core->coord->quota_gathers->served;
+    RPC_REPLY(core, pool_get(served, handle), gather_reply, {.status = TOYSTORE_OK});
+    pool_delete(served, handle);
+}
+
+static void serve_on_files_flushed(struct core *core, const struct core_event *event,
+                                   struct resume resume)
+{
+    (void)event;
+    quota_relay_flush(core, serve_on_relay_flushed, resume.handle);
+}
+
+void quota_gather_handle(struct core *core, const struct rpc_request *request)
+{
+    pool_handle handle;
+    struct rpc_origin *origin = pool_new(&core->coord->quota_gathers->served, &handle);
+    if (origin == NULL) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many requests");
+        return;
+    }
+    *origin = request->origin;
+    core_act(core, ACTION_REPORT_USAGE)->resume = resume_to(serve_on_files_flushed, handle, 0);
+}
+
+/* ---- at the node of the command ---- */
+
+static void gather_on_replies(struct core *core, uint64_t handle, const struct rpc_answer *answers,
+                              size_t count)
+{
+    struct pool *asked = &core->coord->quota_gathers->asked;
+    struct asking asking = *(struct asking *)pool_get(asked, handle);
+    (void)answers;
+    (void)count;
+    pool_delete(asked, handle);
+    asking.done(core, asking.handle, &(struct toystore_result){.message = ""});
+}
+
+void quota_gather(struct core *core, ask_done_fn *done, uint64_t handle)
+{
+    if (!protocol_allows(core, PROTOCOL_GATHERED_USAGE)) {
+        ask_refuse(core, done, handle, TOYSTORE_NO_METHOD, "some members of the cluster are older");
+        return;
+    }
+    pool_handle own;
+    struct asking *asking = pool_new(&core->coord->quota_gathers->asked, &own);
+    if (asking == NULL) {
+        ask_refuse(core, done, handle, TOYSTORE_BUSY, "");
+        return;
+    }
+    *asking = (struct asking){done, handle};
+    node_id *ids = base_alloc(members_count(core) * sizeof *ids);
+    size_t count = 0;
+    for (size_t i = 0; i < members_count(core); i++)
+        if (members_alive(core, members_at(core, i)->id))
+            ids[count++] = members_at(core, i)->id;
+    members_call(core, ids, count, METHOD_GATHER, RPC_PARAMS(gather_request, {.asker = core->id}),
+                 GATHER_TIMEOUT_MS, gather_on_replies, own);
+    free(ids);
+}
+
+void coord_quota_gather_init(struct coord *coord)
+{
+    coord->quota_gathers = base_alloc(sizeof *coord->quota_gathers);
+    pool_init(&coord->quota_gathers->asked, sizeof(struct asking), GATHERS_MAX);
+    pool_init(&coord->quota_gathers->served, sizeof(struct rpc_origin), GATHERS_MAX);
+}
+
+void coord_quota_gather_free_all(struct coord *coord)
+{
+    pool_free(&coord->quota_gathers->asked);
+    pool_free(&coord->quota_gathers->served);
+    free(coord->quota_gathers);
+}
