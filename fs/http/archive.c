@@ -2,7 +2,8 @@
  *
  * Each archive_pull() that finds nothing to send starts one step: look at the next entry of the
  * walk, or read one piece of a file. A file that has been removed since it was listed is left out.
- * Any other error breaks the connection, so that a partial archive is recognizable. */
+ * Any other error breaks the connection, as does the removal of the whole tree, so that a partial
+ * archive is recognizable. */
 #include "http/escape.h"
 #include "http/exchange.h"
 #include "fs/core/store/acl.h"
@@ -128,6 +129,16 @@ static void step_on_stat(void *arg, const struct vfs_result *result)
     }
 }
 
+/* A tree that was removed during the walk has looked like one with fewer files. */
+static void step_on_top_stat(void *arg, const struct vfs_result *result)
+{
+    struct exchange *exchange = arg;
+    if (!exchange_returned(exchange))
+        return;
+    exchange->broken = result->error < 0 || result->attr.st_nlink == 0;
+    exchange_wake(exchange);
+}
+
 static const uint8_t zeros[2 * PAX_BLOCK];
 
 /* Returns false if the walker must be awaited. */
@@ -139,7 +150,9 @@ static bool take_entry(struct exchange *exchange)
     if (step == NULL)
         return false;
     if (step->failure != NULL) {
-        exchange->broken = step->failure->error != -ENOENT;
+        exchange->broken = step->failure->error != -ENOENT || step->depth == 0;
+    } else if (step->event == WALK_LEAVE && step->depth == 0) {
+        vfs_stat(exchange_call(exchange), entry_path(archive), step_on_top_stat, exchange);
     } else if (step->event == WALK_END) {
         exchange->piece = blob_copy(slice_of(zeros, sizeof zeros));
         archive->ended = true;

@@ -58,6 +58,18 @@ curl -sf "$url/photos/?tar" | tar -C "$work/tar" -xf - || fail "no tar file"
 diff -r --no-dereference "$work/tar" "$work/m/photos" >"$work/differs" || fail "the tar file differs: $(head -n 5 "$work/differs")"
 curl -sf "$url/photos/empty/?tar" | tar -t >"$work/names" && [ ! -s "$work/names" ] || fail "the tar file of an empty directory"
 [ "$(curl -s -o /dev/null -w '%{http_code}' "$url/none/?tar")" = 404 ] || fail "a tar file of nothing"
+# download_during COMMAND...: runs the command while the first file of "brief" is being sent.
+download_during() {
+    rm -rf "$work/m/brief" && mkdir -p "$work/m/brief/later" && touch "$work/m/brief/later/"{1..9}
+    head -c 40M /dev/zero >"$work/m/brief/first"
+    curl -sf "$url/brief/?tar" | { head -c 1M && "$@" >&2 && cat; } >"$work/brief.tar"
+    return "${PIPESTATUS[0]}"
+}
+download_during ts 1 rm -r brief && fail "the tar file of a tree in the trash looks complete"
+download_during rm -r "$work/m/brief" && fail "the tar file of a removed tree looks complete"
+download_during mv "$work/m/brief" "$work/m/renamed" || fail "no tar file of a renamed tree"
+[ "$(tar -tf "$work/brief.tar" | wc -l)" = 11 ] || fail "the tar file of a renamed tree is incomplete"
+rm -r "$work/m/renamed"
 
 # For programs: as they do it, by every link of a page, and no other.
 cat >"$work/copy.py" <<'END'
