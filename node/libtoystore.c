@@ -33,13 +33,12 @@ enum { FINISH_MS = 10000 }; /* for the background work of simple calls, in toyst
 
 /* ---- what the driver tells, on the node's thread ---- */
 
-static void on_log(void *arg, int level, const char *line)
+static void log_line(const struct toystore_config *config, int level, const char *line)
 {
     static const char *const words[] = {"error", "warning", "info", "debug"};
-    struct toystore *node = arg;
     line = quote_text(line); /* a name in it must not begin another line */
-    if (node->log_config.log != NULL) {
-        node->log_config.log(node->log_config.log_arg, level, line);
+    if (config->log != NULL) {
+        config->log(config->log_arg, level, line);
         return;
     }
     struct timespec t;
@@ -50,6 +49,17 @@ static void on_log(void *arg, int level, const char *line)
     strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%S", &parts);
     fprintf(stderr, "%s.%03ldZ %s: %s\n", stamp, t.tv_nsec / 1000000,
             words[level < 0 || level > 3 ? 3 : level], line);
+}
+
+static void on_log(void *arg, int level, const char *line)
+{
+    const struct toystore *node = arg;
+    log_line(&node->log_config, level, line);
+}
+
+static void on_option_warning(void *config, const char *line)
+{
+    log_line(config, 1, line);
 }
 
 void node_log(struct toystore *node, int level, const char *line)
@@ -155,7 +165,10 @@ static void start_file_layer(struct toystore *node)
 int toystore_new(const struct toystore_config *config, struct toystore **ret_node, char *error,
                  size_t error_size)
 {
-    return node_new(config, &(struct options_more){0}, ret_node, error, error_size);
+    const struct options_more none = {0};
+    struct toystore_config logger = {.log = config->log, .log_arg = config->log_arg};
+    options_warn(config, &none, on_option_warning, &logger);
+    return node_new(config, &none, ret_node, error, error_size);
 }
 
 int node_new(const struct toystore_config *config, const struct options_more *more,

@@ -524,8 +524,8 @@ temporary_file_source = files('io/temporary_file.c') # the command line has it t
 io_lib = static_library('io', io_sources, disks_sources, temporary_file_source,
   include_directories: include, link_with: [core_lib, secret_lib, store_lib, base_lib],
   dependencies: [uv, threads], pic: true)
-options_lib = static_library('options', 'options.c', include_directories: include,
-  link_with: base_lib, pic: true)
+options_lib = static_library('options', 'options.c', 'options_warn.c', 'mistyped.c',
+  include_directories: include, link_with: base_lib, pic: true)
 
 # A library of its own, so that a new commit relinks only the programs that show the version.
 release_lib = static_library('release', vcs_tag(command: [find_program('release'), 'program'],

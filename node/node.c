@@ -215,19 +215,10 @@ static int open_once(const struct toystore_config *config, const struct options_
     return driver_new(&options, ret_driver, error, error_size);
 }
 
-static void log_warning(void *arg, const char *line)
-{
-    const struct driver_options *callbacks = arg;
-    if (callbacks->log != NULL)
-        callbacks->log(callbacks->arg, 1, line);
-}
-
 int node_open(const struct toystore_config *config, const struct options_more *more,
               const struct driver_options *callbacks, struct driver **ret_driver, char *error,
               size_t error_size)
 {
-    struct driver_options for_warnings = *callbacks;
-    options_warn(config, more, log_warning, &for_warnings);
     cache_budget_override((uint64_t)more->cache_mib << 20);
     int status = open_once(config, more, callbacks, ret_driver, error, error_size);
     /* The index of bodies is read after the store has opened. Opening it again repairs it. */

@@ -2,11 +2,11 @@
 
 #include "base/quote.h"
 #include "base/text.h"
+#include "mistyped.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
 #include <ctype.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -117,16 +117,16 @@ static int set_choice(struct toystore_config *config, const struct option_line *
                   line->argument);
 }
 
-static int parse_number(const char *name, const char *value, unsigned low, unsigned high,
-                        unsigned *ret, char *error, size_t error_size)
+static int parse_number(const char *name, const char *argument, const char *value, unsigned low,
+                        unsigned high, unsigned *ret, char *error, size_t error_size)
 {
     char *end;
     errno = 0;
     unsigned long number = strtoul(value, &end, 10);
     if (!isdigit((unsigned char)value[0]) || *end != '\0' || errno != 0 || number < low ||
         number > high)
-        return refuse(error, error_size, "--%s %.60s: must be a number from %u to %u", name, value,
-                      low, high);
+        return refuse(error, error_size, "--%s %.60s: must be a number from %u to %u%s", name,
+                      value, low, high, strcmp(argument, "MS") == 0 ? ", in milliseconds" : "");
     *ret = (unsigned)number;
     return 0;
 }
@@ -134,13 +134,11 @@ static int parse_number(const char *name, const char *value, unsigned low, unsig
 static int parse_flag(const char *name, const char *value, unsigned *ret, char *error,
                       size_t error_size)
 {
-    bool yes =
-        strcasecmp(value, "yes") == 0 || strcasecmp(value, "true") == 0 || strcmp(value, "1") == 0;
-    bool no =
-        strcasecmp(value, "no") == 0 || strcasecmp(value, "false") == 0 || strcmp(value, "0") == 0;
-    if (!yes && !no)
-        return refuse(error, error_size, "--%s %.60s: must be yes or no", name, value);
-    *ret = yes;
+    bool is_on = strcmp(value, "1") == 0;
+    if (!is_on && strcmp(value, "0") != 0 && !switch_word_parse(value, &is_on))
+        return refuse(error, error_size, "--%s %.60s: must be yes or no, or on or off", name,
+                      value);
+    *ret = is_on;
     return 0;
 }
 
@@ -179,8 +177,8 @@ static int set_line(struct toystore_config *config, const struct option_line *li
         status = set_text(config, line, value, error, error_size);
         break;
     case TYPE_NUMBER:
-        status = parse_number(line->name, value, line->low, line->high, number_field(config, line),
-                              error, error_size);
+        status = parse_number(line->name, line->argument, value, line->low, line->high,
+                              number_field(config, line), error, error_size);
         break;
     case TYPE_FLAG:
         status = parse_flag(line->name, value, number_field(config, line), error, error_size);
@@ -278,7 +276,18 @@ void options_more_free(struct options_more *more)
             free(*more_text(more, &more_lines[i]));
         }
     }
+    for (size_t i = 0; i < more->note_count; i++)
+        free(more->notes[i]);
     *more = (struct options_more){0};
+}
+
+/* Keeps a line for options_warn(), and takes it over. */
+static void add_note(struct options_more *more, char *line)
+{
+    if (more != NULL && more->note_count < OPTIONS_NOTES_MAX)
+        more->notes[more->note_count++] = line;
+    else
+        free(line);
 }
 
 static const struct more_line *more_find(struct slice name)
@@ -325,11 +334,11 @@ static int set_more(struct options_more *more, const struct more_line *line, con
         return status;
     }
     if (line->type == MORE_NUMBER)
-        return parse_number(line->name, value, 1, line->high, more_number(more, line), error,
-                            error_size);
+        return parse_number(line->name, line->argument, value, 1, line->high,
+                            more_number(more, line), error, error_size);
     if (line->type == MORE_MIB) {
-        if (parse_number(line->name, value, MIB_MIN, line->high, more_number(more, line), error,
-                         error_size) == 0)
+        if (parse_number(line->name, line->argument, value, MIB_MIN, line->high,
+                         more_number(more, line), error, error_size) == 0)
             return 0;
         return refuse(error, error_size,
                       "--%s %.60s: must be a number of MiB from %d to %u, without a unit",
@@ -349,6 +358,22 @@ static int set_more(struct options_more *more, const struct more_line *line, con
 }
 
 /* ---- the command line ---- */
+
+/* A later option overrides an earlier one, which wrappers rely on. But a user who repeats a
+ * directory or an address, as --disk and --seed allow, expects both to count. */
+static void note_repetition(struct toystore_config *config, struct options_more *more,
+                            const struct option_line *line, const struct more_line *other,
+                            const char *value)
+{
+    const char *name = line ? line->name : other->name, *earlier = NULL;
+    if (line == &lines[OPTION_data] || line == &lines[OPTION_host])
+        earlier = option_given(config, line - lines) ? *text_field(config, line) : NULL;
+    else if (other != NULL && other->type == MORE_TEXT)
+        earlier = *more_text(more, other);
+    if (earlier != NULL && strcmp(earlier, value) != 0)
+        add_note(more, base_format("--%s takes one value, so %s replaces %s; remove one of them",
+                                   name, quote_name(value), quote_name(earlier)));
+}
 
 int options_take(struct toystore_config *config, struct options_more *more, int argc, char **argv,
                  int *at, char *error, size_t error_size)
@@ -375,6 +400,11 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
         value = argv[++*at];
     }
     int status = 0;
+    if (!file)
+        note_repetition(config, more, line, other, value);
+    else if (more->file != NULL && strcmp(more->file, value) != 0)
+        add_note(more, base_format("--config takes one file, so %s is not read; merge the files",
+                                   quote_name(more->file)));
     if (file)
         more->file = value;
     else if (other)
@@ -402,8 +432,45 @@ static char *visible_value(char *text)
     return value == text ? text_trim_invisible(value) : value;
 }
 
-static int take_line(struct toystore_config *config, struct options_more *more, uint32_t given,
-                     struct options_more *before, char *text, char *error, size_t error_size)
+struct file_reader {
+    const char *path;
+    unsigned number;            /* of the current line */
+    uint32_t given;             /* by the command line, */
+    struct options_more before; /* like these */
+    /* The first line that has set each option: those of `lines`, then those of `more_lines`. */
+    unsigned first_numbers[OPTION_COUNT + ARRAY_COUNT(more_lines)];
+};
+
+/* Notes a second line for an option that takes one value. Released versions let the last line count
+ * for the options of the config, and the first for the others. */
+static void note_second_line(struct file_reader *reader, struct options_more *more,
+                             const struct option_line *line, const struct more_line *other)
+{
+    if (line ? line->type == TYPE_LIST : other->type == MORE_DIRS)
+        return;
+    unsigned *first =
+        &reader->first_numbers[line ? line - lines : OPTION_COUNT + (other - more_lines)];
+    if (*first == 0)
+        *first = reader->number;
+    else
+        add_note(more,
+                 base_format("%s:%u: %s takes one value, and is also set in line %u; only "
+                             "the %s line counts, so remove the other",
+                             quote_name(reader->path), reader->number,
+                             line ? line->name : other->name, *first, line ? "last" : "first"));
+}
+
+/* Returns true if the unquoted `text` ends in a comment such as that of "rack #2". */
+static bool ends_in_numbering(const char *text)
+{
+    const char *hash = strchr(text, '#');
+    return hash != NULL && hash > text && isspace((unsigned char)hash[-1]) &&
+           isdigit((unsigned char)hash[1]) && hash[1 + strcspn(hash + 1, " \t")] == '\0' &&
+           strpbrk(text, "\"'") == NULL;
+}
+
+static int take_line(struct toystore_config *config, struct options_more *more,
+                     struct file_reader *reader, char *text, char *error, size_t error_size)
 {
     char *equals = strchr(text, '=');
     if (equals != NULL)
@@ -414,17 +481,25 @@ static int take_line(struct toystore_config *config, struct options_more *more, 
     if (equals == NULL)
         return refuse(error, error_size, "want `option = value`, not `%.60s`", text);
     const char *name = text_value(text);
+    bool loses_number = ends_in_numbering(equals + 1);
     const char *value = keeps_invisibles(name) ? text_value(equals + 1) : visible_value(equals + 1);
     const struct option_line *line = line_find(slice_str(name));
     const struct more_line *other = more_find(slice_str(name));
+    if (line != NULL || other != NULL)
+        note_second_line(reader, more, line, other);
+    if (loses_number && (line ? line->type == TYPE_TEXT : other && !more_is_number(other)))
+        add_note(more,
+                 base_format("%s:%u: # begins a comment, so %s is %s; to include the number, "
+                             "omit the #",
+                             quote_name(reader->path), reader->number, name, quote_name(value)));
     if (other && more) /* the command line wins, here and below */
-        return more_given(other->type == MORE_DIRS ? before : more, other)
+        return more_given(other->type == MORE_DIRS ? &reader->before : more, other)
                    ? 0
                    : set_more(more, other, value, error, error_size);
     if (line == NULL)
         return refuse(error, error_size, "%.60s: no such option%s", name,
                       other ? " of toystore_config_file(): it is for the programs" : "");
-    if ((given >> (line - lines) & 1u) != 0)
+    if ((reader->given >> (line - lines) & 1u) != 0)
         return 0;
     return set_line(config, line, value, error, error_size);
 }
@@ -438,13 +513,15 @@ static int take_file(struct toystore_config *config, struct options_more *more, 
         snprintf(error, error_size, "--config %s: %s", path, reason);
         return status;
     }
-    uint32_t given = config->given;
-    struct options_more before = more != NULL ? *more : (struct options_more){0};
+    struct file_reader reader = {.path = path,
+                                 .given = config->given,
+                                 .before = more != NULL ? *more : (struct options_more){0}};
     char *rest = text, *line;
-    for (unsigned number = 1; status == 0 && (line = text_line(&rest)) != NULL; number++) {
-        status = take_line(config, more, given, &before, line, reason, sizeof reason);
+    while (status == 0 && (line = text_line(&rest)) != NULL) {
+        reader.number++;
+        status = take_line(config, more, &reader, line, reason, sizeof reason);
         if (status != 0)
-            snprintf(error, error_size, "%s:%u: %s", path, number, reason);
+            snprintf(error, error_size, "%s:%u: %s", path, reader.number, reason);
     }
     free(text);
     return status;
@@ -519,30 +596,6 @@ int options_finish(struct toystore_config *config, struct options_more *more, ch
                       "--store memory keeps nothing on disk: it does not go with --disk");
     fit_defaults(config);
     return toystore_config_check(config, error, error_size);
-}
-
-static void warn_of_invisible(const char *option, const char *value, options_warning_fn *warn,
-                              void *arg)
-{
-    char line[PATH_MAX + 300];
-    if (value == NULL || !text_has_invisible(value))
-        return;
-    snprintf(line, sizeof line,
-             "--%s \"%s\": the value has a no-break space or another invisible character, and so "
-             "differs from a value that looks the same; if that is a mistake, type it again",
-             option, quote_escaped(slice_str(value)));
-    warn(arg, line);
-}
-
-void options_warn(const struct toystore_config *config, const struct options_more *more,
-                  options_warning_fn *warn, void *arg)
-{
-    warn_of_invisible("name", config->name, warn, arg);
-    warn_of_invisible("zone", config->zone, warn, arg);
-    warn_of_invisible("cluster", config->cluster, warn, arg);
-    warn_of_invisible("data", config->data, warn, arg);
-    for (char **disk = more->disks; disk != NULL && *disk != NULL; disk++)
-        warn_of_invisible("disk", *disk, warn, arg);
 }
 
 void options_help(void (*line)(const char *text))

@@ -18,6 +18,8 @@ static inline bool option_given(const struct toystore_config *config, enum optio
     return (config->given >> option & 1u) != 0;
 }
 
+enum { OPTIONS_NOTES_MAX = 16 };
+
 /* What struct toystore_config, which keeps its size, has no room for. Beside --config FILE. */
 struct options_more {
     const char *file; /* --config, of the command line */
@@ -29,6 +31,8 @@ struct options_more {
     unsigned advertise_rpc_port, advertise_gossip_port, expect; /* 0: not given */
     unsigned cache_mib;                                         /* 0: not given */
     enum { FLAG_NOT_GIVEN, FLAG_NO, FLAG_YES } witness;
+    char *notes[OPTIONS_NOTES_MAX]; /* warnings of the parser, such as of a repeated option */
+    size_t note_count;
 };
 
 void options_more_free(struct options_more *more);
@@ -44,7 +48,8 @@ int options_finish(struct toystore_config *config, struct options_more *more, ch
 /* Like toystore_new(), and also applies the options in `more` that concern the node (libtoystore.c). */
 int node_new(const struct toystore_config *config, const struct options_more *more,
              struct toystore **ret_node, char *error, size_t error_size);
-/* Calls `warn` with a line for each value that is valid, but probably not what the user meant. */
+/* Calls `warn` with a line for each value that is valid, but probably not what the user meant. Call
+ * it right after options_finish(), before the working directory or a path in `config` changes. */
 typedef void options_warning_fn(void *arg, const char *line);
 void options_warn(const struct toystore_config *config, const struct options_more *more,
                   options_warning_fn *warn, void *arg);

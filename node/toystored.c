@@ -5,6 +5,7 @@
 #include "sd_notify.h"
 #include "options.h"
 #include "memory_trim.h"
+#include "mistyped.h"
 #include "node_leftovers.h"
 #include "node_load.h"
 #include "node_thread.h"
@@ -67,10 +68,15 @@ static void usage(void)
     puts("  --help, --version\n\nSee toystored(8).");
 }
 
-static void explain_unknown_word(const char *word, char *error, size_t error_size)
+static void explain_unknown_word(const char *previous, const char *word, char *error,
+                                 size_t error_size)
 {
     if (word[0] == '-')
         snprintf(error, error_size, "%.60s: no such option; see toystored --help", word);
+    else if (is_switch_word(word) && starts_with(previous, "--") && strchr(previous, '=') == NULL)
+        snprintf(error, error_size, "%.60s %s: write %.60s=%s", previous, word, previous, word);
+    else if (word[0] == '#')
+        snprintf(error, error_size, "%.60s: a comment is not possible here; remove it", word);
     else if (snprintf(error, error_size,
                       "%s: to use this as the data directory, run toystored --data %s",
                       quote_name(word), quote_shell(word)) >= (int)error_size)
@@ -94,7 +100,7 @@ static int parse(struct toystore_config *config, struct options_more *more, int 
         if (taken < 0)
             return 2;
         if (taken == 0)
-            explain_unknown_word(argv[at], error, error_size);
+            explain_unknown_word(argv[at - 1], argv[at], error, error_size);
         if (taken == 0)
             return 2;
     }
@@ -171,14 +177,19 @@ static int run_service(struct toystore *node)
 
 enum { DAMAGED = -1, READDRESSED = -2, SOON_S = 60 };
 
+static void print_warning(void *arg, const char *line)
+{
+    if (service)
+        log_to_journal(arg, 1, line);
+    else
+        fprintf(stderr, "toystored: warning: %s\n", quote_text(line));
+}
+
 static void warn(const char *what, const char *detail)
 {
     char line[1100];
     snprintf(line, sizeof line, "%s: %s", what, detail);
-    if (service)
-        log_to_journal(NULL, 1, line);
-    else
-        fprintf(stderr, "toystored: warning: %s\n", quote_text(line));
+    print_warning(NULL, line);
 }
 
 static void handle_stop_signals(void (*handler)(int))
@@ -342,6 +353,8 @@ int main(int argc, char **argv)
         status = fail(error, 2);
     if (status < 0 && options_finish(&config, &more, error, sizeof error) != 0)
         status = fail(error, 2);
+    if (status < 0)
+        options_warn(&config, &more, print_warning, NULL);
     if (status < 0 && service && service_defaults(&config, &more, error, sizeof error) != 0)
         status = fail(error, 2);
     if (status < 0 && config.data == NULL && strcmp(config.store, "memory") != 0)

@@ -3,6 +3,7 @@
  * tell them apart. */
 #include "mount/command_line.h"
 
+#include "mistyped.h"
 #include "release.h"
 
 #include <stdio.h>
@@ -10,7 +11,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-enum { TIMEOUT_S = 30, TIMEOUT_S_MAX = 3600 };
+enum { TIMEOUT_S = 30, TIMEOUT_S_USUAL_MAX = 999, TIMEOUT_S_MAX = 3600 };
 
 /* Words of -o that the kernel or fusermount3 takes. */
 static const char *const fuse_words[] = {"nosuid", "suid", "nodev", "dev",    "noexec",
@@ -101,21 +102,17 @@ static int take_timeout(struct mount_options *options, const char *value, char *
 static int take_node_option(struct mount_options *options, char *word, char *value, char *error,
                             size_t error_size)
 {
-    char name[128];
-    snprintf(name, sizeof name, "--%.100s", word);
-    char *argv[] = {name, value, NULL};
+    char *option = base_format("--%s%s%s", word, value ? "=" : "", value ? value : "");
     int at = 0;
-    int taken =
-        options_take(&options->config, &options->more, value ? 2 : 1, argv, &at, error, error_size);
+    int taken = options_take(&options->config, &options->more, 1, &option, &at, error, error_size);
+    if (taken > 0 && strcmp(word, "config") == 0) /* the only value that is not copied */
+        options->more.file = value;
+    free(option);
     if (taken < 0)
         return taken;
     if (taken == 0) {
         snprintf(error, error_size, "-o %.100s: no such option; see mount.toystore(8)", word);
         return -ENOENT;
-    }
-    if (at != (value ? 1 : 0)) {
-        snprintf(error, error_size, "-o %.100s: takes no value", word);
-        return -EINVAL;
     }
     return 0;
 }
@@ -147,7 +144,10 @@ static bool take_locks(struct mount_options *options, const char *word)
     return false;
 }
 
-static int take_word(struct mount_options *options, char *word, char *error, size_t error_size)
+/* Applies a word of -o that has no free value. Returns -ENOENT, without a message, for any other.
+ */
+static int take_fixed_word(struct mount_options *options, const char *word, char *error,
+                           size_t error_size)
 {
     mount_flags_apply(&options->flags, word);
     if (strcmp(word, "remount") == 0) {
@@ -216,9 +216,28 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
         options->show_conflicts = true;
         return 0;
     }
+    return -ENOENT;
+}
+
+static bool is_flag(const char *word)
+{
+    struct mount_options scratch = {0};
+    char error[1];
+    return take_fixed_word(&scratch, word, error, sizeof error) == 0;
+}
+
+static int take_word(struct mount_options *options, char *word, char *error, size_t error_size)
+{
+    int result = take_fixed_word(options, word, error, error_size);
+    if (result != -ENOENT)
+        return result;
     char *value = strchr(word, '=');
     if (value)
         *value++ = 0;
+    if (value && word[0] != 0 && is_flag(word)) {
+        snprintf(error, error_size, "-o %.100s: takes no value; write it alone, or omit it", word);
+        return -ENOENT;
+    }
     if (strcmp(word, "timeout") == 0)
         return take_timeout(options, value, error, error_size);
     if (strcmp(word, "root") == 0)
@@ -368,6 +387,9 @@ static int take_argument(struct mount_options *options, int argc, char **argv, i
     if (strncmp(word, "-o", 2) == 0)
         return take_list(options, word + 2, error, error_size);
     if (word[0] != '-' || word[1] == 0) {
+        const char *previous = argv[*at - 1];
+        if (is_switch_word(word) && starts_with(previous, "--") && strchr(previous, '=') == NULL)
+            options->stray_switch = word;
         if (from_mount && options->source == NULL) {
             options->source = word;
         } else if (options->mountpoint == NULL) {
@@ -433,6 +455,27 @@ enum parse_result mount_options_parse(struct mount_options *options, int argc, c
     options->more.file = config;
     options->join_s = options->timeout_s;
     return result < 0 ? PARSE_WRONG : PARSE_GO;
+}
+
+static void emit(options_warning_fn *warn, void *arg, char *line)
+{
+    warn(arg, line);
+    free(line);
+}
+
+void mount_options_warn(const struct mount_options *options, options_warning_fn *warn, void *arg)
+{
+    if (options->stray_switch != NULL)
+        emit(warn, arg,
+             base_format("%s is taken as the source or the mount point, and the option before it "
+                         "is on; to give that option a value, write OPTION=%s",
+                         options->stray_switch, options->stray_switch));
+    options_warn(&options->config, &options->more, warn, arg);
+    if (options->timeout_s > TIMEOUT_S_USUAL_MAX)
+        emit(warn, arg,
+             base_format("-o timeout=%u: this is in seconds, so a call can wait for %u minutes; "
+                         "if you meant milliseconds, write timeout=%u",
+                         options->timeout_s, options->timeout_s / 60, options->timeout_s / 1000));
 }
 
 /* Builds the option string for libfuse. The source, with its commas escaped, becomes the fsname: it

@@ -15,9 +15,10 @@ struct mount_options {
     struct toystore_config config;
     struct options_more more;
     const char *mountpoint;
-    const char *source;    /* as fstab names it; NULL: not given */
-    const char *namespace; /* -N; NULL: this process's own */
-    char *root;            /* the directory to show; NULL: all */
+    const char *source;       /* as fstab names it; NULL: not given */
+    const char *namespace;    /* -N; NULL: this process's own */
+    const char *stray_switch; /* an operand such as "off" that follows a flag; NULL: none */
+    char *root;               /* the directory to show; NULL: all */
     bool foreground, debug, fake, sloppy, verbose, allow_other;
     enum locks_where locks;
     bool remount;
@@ -44,6 +45,8 @@ enum parse_result { PARSE_GO, PARSE_DONE, PARSE_WRONG };
  * is the file to read in place of that of --config. */
 enum parse_result mount_options_parse(struct mount_options *options, int argc, char **argv,
                                       const char *config_copy, char *error, size_t error_size);
+/* Like options_warn(), and also for the options that only a mount has. */
+void mount_options_warn(const struct mount_options *options, options_warning_fn *warn, void *arg);
 /* Returns the comma-separated option string for libfuse, which the caller frees. */
 char *mount_options_fuse(const struct mount_options *options);
 void mount_options_free(struct mount_options *options);

@@ -68,6 +68,16 @@ static int fail(struct mount *mount, const char *message, int status)
 
 /* ---- before the fork ---- */
 
+/* At boot, only the system log keeps the warning. A handover has no command to print it. */
+static void warn_of_option(void *arg, const char *line)
+{
+    const struct mount *mount = arg;
+    if (mount->options.foreground || mount->handover.role == ROLE_FIRST)
+        fprintf(stderr, "mount.toystore: warning: %s\n", quote_text(line));
+    if (!mount->options.foreground && !mount->options.fake)
+        syslog(LOG_DAEMON | LOG_WARNING, "%s", quote_text(line));
+}
+
 /* Root's default data directory is beside the service's, whose user could have taken its name.
  * Creates it, so that the name stays root's. Other errors show when the node opens it. */
 static int claim_default_data(const char *data, char *error, size_t error_size)
@@ -548,6 +558,8 @@ int main(int argc, char **argv)
         status = fail(&mount, error, EXIT_USAGE);
         break;
     case PARSE_GO:
+        if (handover->role != ROLE_CHECK && !mount.options.remount)
+            mount_options_warn(&mount.options, warn_of_option, &mount);
         if (handover_is_pending(handover))
             status = take_over(&mount);
         else

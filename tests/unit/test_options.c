@@ -170,8 +170,7 @@ static void a_file_is_taken_as_it_was_saved(void **state)
 
 static void count_warning(void *arg, const char *line)
 {
-    assert_non_null(strstr(line, "no-break space"));
-    ++*(unsigned *)arg;
+    *(unsigned *)arg += strstr(line, "no-break space") != NULL;
 }
 
 #define NBSP "\xc2\xa0"

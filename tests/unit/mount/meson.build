@@ -13,3 +13,8 @@ test('handover', executable('test_handover', 'test_handover.c', include_director
      args: meson.project_source_root() / 'tests/format-handover')
 test('invalidate', executable('test_invalidate', 'test_invalidate.c', include_directories: include,
                               link_with: kernel_lib, dependencies: [cmocka, threads]), suite: 'unit', timeout: 60)
+test('mistyped', executable('test_mistyped', 'test_mistyped.c', include_directories: include,
+                            objects: mount_toystore.extract_objects('mount/command_line.c', 'mount/remount.c',
+                                                                    'mount/namespace.c'),
+                            link_with: [kernel_lib, options_lib, release_lib], dependencies: [cmocka, threads]),
+     suite: 'unit', timeout: 60)
