@@ -89,6 +89,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'report/logs.c',
   'report/machine.c',
   'report/settings.c',
+  'secret_denied.c',
   'snapshot_time.c',
   'toystore.c',
   'usage.c',

@@ -5,6 +5,7 @@
 #include "cli/snapshot_time.h"
 #include "client/waiting.h"
 #include "cli/path_argument.h"
+#include "cli/secret_denied.h"
 #include "cli/working_directory.h"
 #include "secret/guard.h"
 
@@ -27,8 +28,8 @@ static bool find_guard(const struct cli *cli, struct guard **ret, char *error, s
 }
 
 static int explain_no_connection(const struct cli *cli, const struct command *command,
-                                 const struct path_argument *path, bool has_secret,
-                                 const char *error)
+                                 const struct working_directory *here,
+                                 const struct path_argument *path, const char *error)
 {
     if (cli->client.node == client_default_node && command->changes_this_node && !remote_refused() &&
         !client_machine_has_node()) {
@@ -37,10 +38,11 @@ static int explain_no_connection(const struct cli *cli, const struct command *co
                 command->name, cli->client.node, command->name);
         return EXIT_NO_QUORUM;
     }
-    client_complain("no connection", error);
-    if (!has_secret && !cli->without_secret && access(SECRET_FILE, R_OK) != 0 && errno == EACCES)
-        client_complain(SECRET_FILE, "permission denied; if the cluster has a secret, run as a user "
-                                  "who can read this file, or give --secret-file");
+    const char *denied = secret_denied_file(cli);
+    if (denied == NULL || !remote_refused())
+        client_complain("no connection", error);
+    if (denied != NULL)
+        secret_denied_explain(cli, command, denied, path, here->local.mount);
     if (path->selects_node)
         client_complain(path->typed, "that is the address of this mount's node; you can name another "
                                   "node of its cluster with --node");
@@ -51,13 +53,17 @@ static int explain_no_connection(const struct cli *cli, const struct command *co
 }
 
 /* Replaces *guard by that of the secret that `cli` now names, for the connections that follow. */
-static bool use_guard(const struct cli *cli, struct guard **guard)
+static bool use_guard(const struct cli *cli, const struct command *command,
+                      const struct path_argument *path, struct guard **guard)
 {
     char error[400];
     guard_free(*guard);
     *guard = NULL;
     bool found = find_guard(cli, guard, error, sizeof error);
-    if (!found)
+    const char *denied = found ? NULL : secret_denied_file(cli);
+    if (denied != NULL)
+        secret_denied_explain(cli, command, denied, path, NULL);
+    else if (!found)
         client_say("%s", error);
     remote_guard(*guard);
     return found;
@@ -75,10 +81,11 @@ static unsigned mount_timeout_ms(bool has_deadline)
 /* Sets cli->client.remote, or returns an exit status. If no node answers on this machine, a mount may stand
  * in for it. The caller frees *guard. */
 static int connect_to_node(struct cli *cli, const struct command *command,
-                           struct path_argument *path, struct guard **guard)
+                           const struct working_directory *here, struct path_argument *path,
+                           struct guard **guard)
 {
     char error[400];
-    if (!use_guard(cli, guard))
+    if (!use_guard(cli, command, path, guard))
         return EXIT_USAGE;
     bool has_deadline = command->run == run_status && cli->change.wait_s > 0;
     if (has_deadline) {
@@ -93,12 +100,12 @@ static int connect_to_node(struct cli *cli, const struct command *command,
             !path_argument_use_default_mount(cli, "name a node with --node",
                                              mount_timeout_ms(has_deadline), path))
             return cli->client.exit_status;
-        if (path->selects_node && !use_guard(cli, guard))
+        if (path->selects_node && !use_guard(cli, command, path, guard))
             return EXIT_USAGE;
     }
     cli->client.remote = client_connect(&cli->client, error, sizeof error);
     return cli->client.remote != NULL ? EXIT_DONE
-                               : explain_no_connection(cli, command, path, *guard != NULL, error);
+                                      : explain_no_connection(cli, command, here, path, error);
 }
 
 /* Runs the command, and suggests ./NAME if it has not found a bare name. */
@@ -120,7 +127,7 @@ static int run_connected(struct cli *cli, const struct command *command,
                          struct path_argument *target)
 {
     struct guard *guard = NULL;
-    int status = connect_to_node(cli, command, target->selects_node ? target : path, &guard);
+    int status = connect_to_node(cli, command, here, target->selects_node ? target : path, &guard);
     if (status != EXIT_DONE) {
         guard_free(guard);
         return status;

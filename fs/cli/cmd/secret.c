@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/columns.h"
+#include "cli/secret_denied.h"
 #include "rules/access_scope.h"
 #include "secret/certificate.h"
 
@@ -138,7 +139,12 @@ int run_secret(struct cli *cli)
         return EXIT_DONE;
     }
     if (secrets_read(secret_file ? secret_file : SECRET_FILE, &secrets, error, sizeof error) < 0) {
-        client_say("%s", error);
+        const char *denied = secret_denied_file(cli);
+        if (denied != NULL)
+            secret_denied_explain(cli, command_find("secret"), denied, &(struct path_argument){0},
+                                  NULL);
+        else
+            client_say("%s", error);
         return EXIT_NO;
     }
     return issue_credentials(&secrets, wanted);
