@@ -59,6 +59,9 @@ struct cli {
     struct change_options change;
     int argc; /* the command and its operands; a path is a normalized key, "" for the root */
     char **argv;
+    struct {
+        const char *flag, *word; /* an operand such as "off" that follows a flag; NULL: none */
+    } stray_switch;
     const char *typed_operand; /* argv[1] as the user has spelled it, or NULL */
 };
 

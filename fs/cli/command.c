@@ -4,6 +4,8 @@
 
 #include "client/dial.h"
 #include "cli/snapshot_time.h"
+#include "cli/suspicious.h"
+#include "mistyped.h"
 #include "release.h"
 
 #include <getopt.h>
@@ -149,6 +151,11 @@ static bool parse_options(struct cli *cli, int argc, char **argv, bool given[CLI
         if (id == CLI_OPTION_NONE || !store_option(cli, id, optarg))
             return false;
         given[id] = true;
+        bool is_long_flag = cli_options[id].type == CLI_FLAG && code >= LONG_OPTION;
+        if (is_long_flag && optind < argc && is_switch_word(argv[optind])) {
+            cli->stray_switch.flag = cli_options[id].spelling;
+            cli->stray_switch.word = argv[optind];
+        }
     }
     cli->change.wait = given[CLI_OPTION_WAIT];
     cli->argc = argc - optind;
@@ -256,6 +263,7 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv)
         client_say("invalid --node \"%s\": use HOST[:RPCPORT]",
                    quote_escaped(slice_str(cli->client.node)));
     } else {
+        suspicious_warn(cli, command);
         cli->client.exit_status = EXIT_DONE;
         return command;
     }

@@ -91,6 +91,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'report/settings.c',
   'secret_denied.c',
   'snapshot_time.c',
+  'suspicious.c',
   'toystore.c',
   'usage.c',
   'watch.c',

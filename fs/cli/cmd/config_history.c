@@ -3,6 +3,7 @@
 
 #include "client/size.h"
 #include "client/snapshot_settings.h"
+#include "mistyped.h"
 #include "vfs/mirror_name.h"
 
 #include <stdio.h>
@@ -155,6 +156,8 @@ int config_limit_change(struct cli *cli, const char *word)
     const char *why = none ? NULL : size_parse(word, &bytes);
     if (why == NULL && !none && bytes == 0)
         why = "use `none` for no limit, or `config retention none` for no automatic snapshots";
+    if (is_switch_word(word))
+        why = "give a size such as 500G, or `none` for no limit";
     if (why != NULL) {
         client_say("invalid size \"%s\": %s", quote_escaped(slice_str(word)), why);
         return EXIT_USAGE;

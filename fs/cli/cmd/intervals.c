@@ -6,6 +6,7 @@
 #include "client/job_record.h"
 #include "client/setting.h"
 #include "cli/parse/when.h"
+#include "mistyped.h"
 #include "verdict/job_failures.h"
 #include "verdict/job_intervals.h"
 #include "wire/types.h"
@@ -135,7 +136,7 @@ static bool interval_parse(const char *word, int64_t *ret_s)
         return true;
     const char *why = duration_parse(word, &duration_us);
     *ret_s = (int64_t)(duration_us / 1000000);
-    if (why == NULL && (*ret_s == 0 || *ret_s > JOB_INTERVAL_MAX_S))
+    if (is_switch_word(word) || (why == NULL && (*ret_s == 0 || *ret_s > JOB_INTERVAL_MAX_S)))
         why = "give 1s to 520w, or `none` if the job is not regular";
     if (why != NULL)
         fprintf(stderr, "toystore: invalid interval \"%s\": %s\n", quote_escaped(slice_str(word)),

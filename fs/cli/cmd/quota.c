@@ -8,6 +8,7 @@
 #include "client/directory.h"
 #include "client/quotas.h"
 #include "client/size.h"
+#include "mistyped.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -147,6 +148,8 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     const char *why = removes ? NULL : size_parse(cli->argv[2], &ret->bytes);
     if (why == NULL && !removes && ret->bytes == 0)
         why = "a quota is at least 1 byte; \"none\" removes it";
+    if (is_switch_word(cli->argv[2]))
+        why = "give a size such as 50G, or \"none\" to remove the quota";
     if (why != NULL) {
         client_say("invalid size \"%s\": %s", quote_escaped(slice_str(cli->argv[2])), why);
         return false;

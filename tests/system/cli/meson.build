@@ -16,6 +16,7 @@ cli_tests = [
   'locks_failures',
   'locks_open',
   'log',
+  'mistyped_settings',
   'odd_names',
   'put_stream',
   'quota',

@@ -1,0 +1,11 @@
+/* Warnings about arguments of toystore(1) that are valid, but probably mistyped (mistyped.h). The
+ * command still runs with the literal value, because a script may mean it. */
+#ifndef TOYSTORE_CLI_SUSPICIOUS_H
+#define TOYSTORE_CLI_SUSPICIOUS_H
+
+#include "cli/command.h"
+
+/* Prints the warnings for a valid command line. */
+void suspicious_warn(const struct cli *cli, const struct command *command);
+
+#endif
