@@ -47,6 +47,7 @@ struct cli {
     bool rewrite;         /* class --rewrite */
     bool open;            /* locks --open */
     bool physical;        /* du --physical */
+    bool human;           /* du and ls -l -h */
     struct {
         const char *last, *since;
     } log;

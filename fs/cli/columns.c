@@ -1,9 +1,10 @@
-/* Names and padding in listings; see columns.h. */
+/* Names, sizes and padding in listings; see columns.h. */
 #include "cli/columns.h"
 
 #include "base/buf.h"
 #include "base/quote.h"
 #include "base/utf8.h"
+#include "client/size.h"
 
 #include <locale.h>
 #include <stdio.h>
@@ -48,6 +49,30 @@ const char *columns_listed_path(const char *directory, struct slice name)
     const char *listed = columns_listed_name(buf_slice(&path));
     buf_free(&path);
     return listed;
+}
+
+/* ---- sizes ---- */
+
+static int has_units = -1; /* not known yet */
+
+bool columns_have_units(void)
+{
+    if (has_units < 0)
+        has_units = isatty(STDOUT_FILENO);
+    return has_units;
+}
+
+void columns_force_units(void)
+{
+    has_units = 1;
+}
+
+const char *columns_size(uint64_t bytes, char ret[COLUMNS_SIZE_TEXT_SIZE])
+{
+    if (columns_have_units())
+        return size_format(bytes, ret);
+    snprintf(ret, COLUMNS_SIZE_TEXT_SIZE, "%llu", (unsigned long long)bytes);
+    return ret;
 }
 
 /* ---- widths ---- */

@@ -1,4 +1,4 @@
-/* columns: the names and the padding in the listings and tables of toystore(1). */
+/* columns: the names, the sizes and the padding in the listings and tables of toystore(1). */
 #ifndef TOYSTORE_CLI_COLUMNS_H
 #define TOYSTORE_CLI_COLUMNS_H
 
@@ -11,6 +11,13 @@
 const char *columns_listed_name(struct slice name);
 /* Like columns_listed_name(), for the path `directory`/`name`. If both are empty, returns "/". */
 const char *columns_listed_path(const char *directory, struct slice name);
+
+/* Returns true if sizes have units: on a terminal, or after columns_force_units(). */
+bool columns_have_units(void);
+void columns_force_units(void);
+/* Writes a size for standard output, "448.1 MiB" or else "469909504", and returns `ret`. */
+enum { COLUMNS_SIZE_TEXT_SIZE = 24 };
+const char *columns_size(uint64_t bytes, char ret[COLUMNS_SIZE_TEXT_SIZE]);
 
 /* Returns how many columns of a terminal the quoted `text` takes, whatever the locale. */
 size_t columns_width(const char *text);

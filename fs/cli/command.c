@@ -107,7 +107,7 @@ static enum cli_option_id option_of_code(int code)
     for (enum cli_option_id id = 1; id < CLI_OPTION_COUNT; id++)
         if (cli_options[id].spelling[1] == code && cli_options[id].spelling[2] == '\0')
             return id;
-    return code == 'h' ? CLI_OPTION_HELP : CLI_OPTION_NONE;
+    return CLI_OPTION_NONE;
 }
 
 /* Prints why getopt_long() has rejected the option `word`. */
@@ -125,12 +125,19 @@ static void explain_bad_option(const char *word)
         help_unknown_option(word);
 }
 
+/* After the name of such a command, -h means what it does in du(1). Elsewhere it asks for help. */
+static bool has_human_sizes(const char *name)
+{
+    const struct command *command = name != NULL ? command_find(name) : NULL;
+    return command != NULL && command_accepts(command, CLI_OPTION_HUMAN);
+}
+
 /* Parses the options into `cli`, marks them in `given`, and leaves the other words in cli->argv.
  * Returns false after printing a usage error; errors after --help or --version are ignored. */
 static bool parse_options(struct cli *cli, int argc, char **argv, bool given[CLI_OPTION_COUNT])
 {
     struct option longs[CLI_OPTION_COUNT] = {{0}};
-    char shorts[CLI_OPTION_COUNT + 2] = "h";
+    char shorts[CLI_OPTION_COUNT + 2] = "";
     size_t long_count = 0;
     for (enum cli_option_id id = 1; id < CLI_OPTION_COUNT; id++) {
         const struct cli_option *option = &cli_options[id];
@@ -142,10 +149,18 @@ static bool parse_options(struct cli *cli, int argc, char **argv, bool given[CLI
             shorts[strlen(shorts)] = option->spelling[1];
     }
     opterr = 0;
-    for (int code; (code = getopt_long(argc, argv, shorts, longs, NULL)) != -1;) {
+    /* getopt_long() has not moved the words from `optind` on, so they are in the user's order. */
+    for (const char *name = NULL;;) {
+        if (name == NULL && optind < argc && argv[optind][0] != '-')
+            name = argv[optind];
+        int code = getopt_long(argc, argv, shorts, longs, NULL);
+        if (code == -1)
+            break;
         enum cli_option_id id = option_of_code(code);
         if (cli->help || cli->version)
             continue;
+        if (id == CLI_OPTION_HUMAN && !has_human_sizes(name))
+            id = CLI_OPTION_HELP;
         if (id == CLI_OPTION_NONE)
             explain_bad_option(argv[optind - 1]);
         if (id == CLI_OPTION_NONE || !store_option(cli, id, optarg))
@@ -244,6 +259,7 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv)
     if (!parse_options(cli, argc, argv, given))
         return NULL;
     const struct command *command = cli->argc > 0 ? command_find(cli->argv[0]) : NULL;
+    cli->help |= cli->human && command != NULL && command->run == run_ls && !cli->details;
     if (cli->help || cli->version) {
         if (cli->version)
             printf("toystore %s\n", release_version);

@@ -26,12 +26,23 @@ static char *one_line(const json_t *value)
     return line;
 }
 
+static bool is_size(const char *key, const json_t *value)
+{
+    const char *last_word = strrchr(key, '_') != NULL ? strrchr(key, '_') + 1 : key;
+    return json_is_integer(value) && json_integer_value(value) >= 0 &&
+           (strcmp(last_word, "size") == 0 || strcmp(last_word, "bytes") == 0 ||
+            starts_with(key, "bytes_"));
+}
+
 /* Like one_line() for a member of `object`. A sentence has its names quoted already, but some
  * members are a bare name. */
 static char *member_line(const json_t *object, const char *key)
 {
     static const char *const name_keys[] = {"key", "path", "fetch_waits_for", "give_waits_for"};
     const json_t *value = json_object_get(object, key);
+    char size[COLUMNS_SIZE_TEXT_SIZE];
+    if (is_size(key, value))
+        return base_string(slice_str(columns_size((uint64_t)json_integer_value(value), size)));
     for (size_t i = 0; i < ARRAY_COUNT(name_keys) && json_is_string(value); i++)
         if (strcmp(key, name_keys[i]) == 0)
             return base_string(slice_str(columns_listed_name(json_names_get(object, key))));

@@ -1,5 +1,6 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
 #include "base/output.h"
+#include "cli/columns.h"
 #include "cli/command.h"
 #include "client/leftovers.h"
 #include "cli/snapshot_time.h"
@@ -191,5 +192,7 @@ int main(int argc, char **argv)
     struct cli cli = {.client.node = client_default_node};
     output_begin();
     const struct command *command = command_parse(&cli, argc, argv);
+    if (cli.human)
+        columns_force_units();
     return output_end("toystore", command != NULL ? run(&cli, command) : cli.client.exit_status);
 }

@@ -1,6 +1,7 @@
 /* See config_history.h. */
 #include "cli/cmd/config_history.h"
 
+#include "cli/columns.h"
 #include "client/size.h"
 #include "client/snapshot_settings.h"
 #include "mistyped.h"
@@ -138,7 +139,10 @@ json_t *config_limit_read(struct cli *cli)
     if (stored == NULL)
         return NULL;
     uint64_t bytes = stored->settings.limit_bytes;
+    char size[COLUMNS_SIZE_TEXT_SIZE];
     free(stored);
+    if (bytes != 0 && !cli->json && columns_have_units())
+        return json_string(columns_size(bytes, size));
     return bytes != 0 ? json_integer((json_int_t)bytes) : json_string("none");
 }
 

@@ -20,7 +20,8 @@ struct du {
 static void print_line(uint64_t bytes, uint64_t files, uint64_t directories, const char *path,
                        struct slice name)
 {
-    printf("%15llu %10llu %10llu  %s\n", (unsigned long long)bytes, (unsigned long long)files,
+    char size[COLUMNS_SIZE_TEXT_SIZE];
+    printf("%15s %10llu %10llu  %s\n", columns_size(bytes, size), (unsigned long long)files,
            (unsigned long long)directories, columns_listed_path(path, name));
 }
 
@@ -28,7 +29,7 @@ static void print_table(const struct du *du, const struct sums *sums)
 {
     struct cursor cursor = cursor_of(sums->lines.items);
     struct sums_line line;
-    printf("%15s %10s %10s\n", "bytes", "files", "dirs");
+    printf("%15s %10s %10s\n", columns_have_units() ? "size" : "bytes", "files", "dirs");
     print_line(sums->bytes, sums->files, sums->directories, du->path, slice_of(NULL, 0));
     for (uint32_t i = 0; i < sums->lines.count && sums_line_read(&cursor, &line); i++)
         print_line(line.bytes, line.files, line.directories, du->path, line.name);

@@ -233,10 +233,11 @@ static void print_table(struct du_sums *sums, const char *directory)
 {
     struct slice name = slice_str("");
     struct du_sizes sizes = sums->total;
+    char logical[COLUMNS_SIZE_TEXT_SIZE], physical[COLUMNS_SIZE_TEXT_SIZE];
     printf("%15s %15s\n", "logical", "physical");
     do
-        printf("%15" PRIu64 " %15" PRIu64 "  %s\n", sizes.logical, sizes.physical,
-               columns_listed_path(directory, name));
+        printf("%15s %15s  %s\n", columns_size(sizes.logical, logical),
+               columns_size(sizes.physical, physical), columns_listed_path(directory, name));
     while (du_sums_next(sums, &name, &sizes));
 }
 

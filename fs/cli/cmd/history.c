@@ -1,8 +1,9 @@
 /* history: `toystore history` lists the snapshots, or the versions that they have of one path.
- * Piped output and JSON are released formats; a terminal also gets the time zone and the space in
- * use. */
+ * Piped output and JSON are released formats; a terminal also gets the time zone, the space in
+ * use and the current version. */
 #include "client/file_version.h"
 #include "cli/snapshot_time.h"
+#include "client/size.h"
 #include "client/snapshot_settings.h"
 #include "cli/cmd/undelete.h"
 #include "cli/columns.h"
@@ -17,30 +18,19 @@
 
 /* ---- the snapshots ---- */
 
-static const char *size_text(uint64_t bytes, char ret[24])
-{
-    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB"};
-    double size = (double)bytes / 1024;
-    size_t unit = 0;
-    for (; size >= 1000 && unit + 1 < ARRAY_COUNT(units); unit++)
-        size /= 1024;
-    snprintf(ret, 24, size < 10 && bytes > 0 ? "%.1f %s" : "%.0f %s", size, units[unit]);
-    return ret;
-}
-
 static void print_space(const struct snapshots_report *report)
 {
-    char all[24], own[24];
+    char all[SIZE_TEXT_SIZE], own[SIZE_TEXT_SIZE];
     if (!report->bytes.is_known) /* this member stores nothing, or is older */
         return;
     printf("\nSnapshots keep about %s of deleted and replaced data, before replication.\n",
-           size_text(report->bytes.value, all));
+           size_format(report->bytes.value, all));
     FOR_ITEMS (named, report->named) {
         printf("Releasing %s would free about %s", quote_name_bytes(named->name),
-               size_text(named->exclusive_bytes, own));
+               size_format(named->exclusive_bytes, own));
         if (named->bytes > named->exclusive_bytes)
             printf(", and %s more once other snapshots are gone",
-                   size_text(named->bytes - named->exclusive_bytes, all));
+                   size_format(named->bytes - named->exclusive_bytes, all));
         puts(".");
     }
 }
@@ -90,9 +80,9 @@ static json_t *version_json(const struct snapshot_info *snapshot,
                      "kind", kind, "size", (json_int_t)version->attributes.size);
 }
 
-static void print_version(const struct snapshot_info *snapshot, const struct file_version *version)
+static void print_piped_version(const char *time, const struct file_version *version)
 {
-    printf("%s%s  ", snapshot->time, isatty(STDOUT_FILENO) ? " UTC" : "");
+    printf("%s  ", time);
     if (version->state == VERSION_ABSENT)
         puts("nothing");
     else if (version->state == VERSION_LOST)
@@ -103,11 +93,42 @@ static void print_version(const struct snapshot_info *snapshot, const struct fil
         printf("%llu bytes\n", (unsigned long long)version->attributes.size);
 }
 
+/* Returns the words for a terminal, which may be in `text`. */
+static const char *describe_version(const struct file_version *version, char text[SIZE_TEXT_SIZE])
+{
+    if (version->state == VERSION_ABSENT)
+        return "deleted or moved";
+    if (version->state == VERSION_LOST)
+        return "was not kept";
+    if (version->kind == TOYSTORE_DIRECTORY)
+        return "a directory";
+    return size_format(version->attributes.size, text);
+}
+
+/* Prints the line for the present, unless the last line has told of the deletion already. `last` is
+ * that line's version, and `width` that of its time. The snapshots are listed in full even if the
+ * present cannot be read, so that does not change the exit status. */
+static void print_present(struct cli *cli, const struct file_version *last, int width)
+{
+    char text[SIZE_TEXT_SIZE];
+    struct file_version now;
+    fflush(stdout);
+    if (!file_version_at(&cli->client, cli->argv[1], 0, &now) || now.state == VERSION_LOST)
+        printf("%-*s  cannot be read\n", width, "now");
+    else if (now.state == VERSION_PRESENT && now.kind != TOYSTORE_DIRECTORY)
+        printf("%-*s  %s (%s)\n", width, "now", describe_version(&now, text),
+               same_version(&now, last) ? "unchanged" : "in no snapshot yet");
+    else if (now.state == VERSION_PRESENT || last->state != VERSION_ABSENT)
+        printf("%-*s  %s\n", width, "now", describe_version(&now, text));
+}
+
 static int list_versions(struct cli *cli, struct snapshot_info_list snapshots)
 {
     struct file_version before = {.state = VERSION_ABSENT}, version;
     json_t *versions = json_array();
-    bool was_directory = false;
+    bool was_directory = false, is_for_person = !cli->json && isatty(STDOUT_FILENO);
+    char text[SIZE_TEXT_SIZE];
+    int width = 0;
     FOR_ITEMS (snapshot, snapshots) {
         if (!file_version_at(&cli->client, cli->argv[1], snapshot->us, &version)) {
             json_decref(versions);
@@ -115,13 +136,18 @@ static int list_versions(struct cli *cli, struct snapshot_info_list snapshots)
         }
         if (version.state == VERSION_EXPIRED || same_version(&version, &before))
             continue;
-        if (!cli->json)
-            print_version(snapshot, &version);
+        if (is_for_person)
+            printf("%s UTC  %s\n", snapshot->time, describe_version(&version, text));
+        else if (!cli->json)
+            print_piped_version(snapshot->time, &version);
+        width = (int)(strlen(snapshot->time) + strlen(" UTC"));
         json_array_append_new(versions, version_json(snapshot, &version));
         was_directory |= version.state == VERSION_PRESENT && version.kind == TOYSTORE_DIRECTORY;
         before = version;
     }
     bool none = json_array_size(versions) == 0;
+    if (is_for_person)
+        print_present(cli, &before, width);
     if (cli->json)
         json_names_print(versions, 0);
     json_decref(versions);

@@ -109,7 +109,7 @@ static void fill_line(const struct entry *entry, bool with_zone, struct line *re
     snprintf(ret->group, sizeof ret->group, "%u", attr->st_gid);
     if (group)
         snprintf(ret->group, sizeof ret->group, "%s", group->gr_name);
-    snprintf(ret->size, sizeof ret->size, "%llu", (unsigned long long)attr->st_size);
+    columns_size((uint64_t)attr->st_size, ret->size);
     if (localtime_r(&attr->st_mtim.tv_sec, &day) == NULL ||
         strftime(ret->time, sizeof ret->time, with_zone ? "%Y-%m-%d %H:%M %z" : "%Y-%m-%d %H:%M",
                  &day) == 0)

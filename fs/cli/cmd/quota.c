@@ -49,12 +49,18 @@ static void print_number(uint64_t number, bool known)
         printf("%15s ", "-");
 }
 
+static void print_size(uint64_t bytes, bool known)
+{
+    char size[COLUMNS_SIZE_TEXT_SIZE];
+    printf("%15s ", known ? columns_size(bytes, size) : "-");
+}
+
 /* Scripts read the released columns, so only a terminal has the age on standard output. */
 static void print_item(const struct quota_item *item, const struct quota_usage *use, bool moved)
 {
     bool is_known = use->state == USAGE_KNOWN;
-    print_number(use->bytes, is_known);
-    print_number(item->bytes, true);
+    print_size(use->bytes, is_known);
+    print_size(item->bytes, true);
     print_number(use->files, is_known);
     print_number(item->files, item->files != 0);
     printf(" %s%s", columns_listed_path("", item->path),

@@ -9,6 +9,7 @@
 #include "base/scratch_map.h"
 #include "cli/cli.h"
 #include "cli/cmd/class.h"
+#include "cli/columns.h"
 
 #include "client/interrupt.h"
 #include "client/progress.h"
@@ -234,6 +235,7 @@ int rewrite_tree(struct cli *cli, const char *directory)
                                 .visited.scratch = spill_space(),
                                 .progress = {.verb = "rewritten"}};
     struct reply top = {0};
+    char size[COLUMNS_SIZE_TEXT_SIZE];
     remote_be_strict(cli->client.remote);
     waiting_for("the files below /%s to be converted", directory);
     store_io_open(&rewriter.io, cli->client.remote);
@@ -251,6 +253,9 @@ int rewrite_tree(struct cli *cli, const char *directory)
     else if (cli->json)
         printf("{\"files\": %" PRIu64 ", \"bytes\": %" PRIu64 "}\n", rewriter.files,
                rewriter.bytes);
+    else if (columns_have_units())
+        printf("converted %s in %" PRIu64 " file%s\n", columns_size(rewriter.bytes, size),
+               rewriter.files, rewriter.files == 1 ? "" : "s");
     else
         printf("converted %" PRIu64 " bytes in %" PRIu64 " files\n", rewriter.bytes,
                rewriter.files);

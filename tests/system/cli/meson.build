@@ -31,6 +31,7 @@ cli_tests = [
   'status_starting',
   'status_verdict',
   'stored_snapshot_name',
+  'terminal',
   'top',
   'trouble_members',
 ]
