@@ -198,10 +198,9 @@ static const struct situation {
      * intent record, for the next mount that reads the name. After a batch, that is the creator,
      * which updates the directory's times. */
     {"being renamed", begin_rename, {"d", "d moving", "d", "d"}},
-    /* A mount and a raw put accept writes while the parent's replicas are away, and rely on the
-     * second listing by the mount that removes a directory (inodes/second_look.c), which this test
-     * omits. A batch waits for the replicas. An installation must not succeed unconfirmed. */
-    {"removed, and unreadable", remove_and_lose_reads, {"unreachable", "d", "d.conflict", "error"}},
+    /* A mount and a raw put accept writes while the parent's replicas are away, and repeat their
+     * check. A batch waits for the replicas. An installation must not succeed unconfirmed. */
+    {"removed, and unreadable", remove_and_lose_reads, {"d", "d", "d.conflict", "error"}},
 };
 
 /* ---- running one case ---- */
@@ -342,7 +341,7 @@ static void each_creator_has_its_outcome(void **state)
             cluster_continue(run.node);
             cluster_run_ms(SETTLE_MS);
             lose_reads(false);
-            cluster_run_ms(3000);
+            cluster_run_ms(SETTLE_MS);
             describe_outcome(outcome);
             if (strcmp(outcome, situations[i].outcomes[creator]) != 0) {
                 print_error("%s, %s: \"%s\" instead of \"%s\"\n", situations[i].name,

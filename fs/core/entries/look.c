@@ -308,6 +308,7 @@ static void look_got_name(void *arg, const struct toystore_result *result)
         look_end(looking, -ENOENT);
         return;
     }
+    seen->sloppy = result->sloppy;
     seen->equal = siblings_equal(result);
     for (size_t i = 1; i < result->version_count; i++)
         seen->conflict = seen->conflict || sibling_differs(result, i);

@@ -92,6 +92,7 @@ static void publishing_count_down(struct publishing *publishing)
     struct fs *fs = publishing->fs;
     if (--publishing->pending > 0)
         return;
+    parents_flush(fs);
     dir_times_flush(fs);
     quotas_flush(fs);
     if (publishing->failure[0])

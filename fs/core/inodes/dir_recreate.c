@@ -9,7 +9,11 @@
  *      starts again, so that two mounts cannot recreate the directory under two names.
  *   4. Put the directory, and read the location record again. If that has another name by now,
  *      delete the new entry.
- *   5. Check the directory's own parent in the same way. */
+ *   5. Check the directory's own parent in the same way.
+ *
+ * If a step fails, or only a sloppy read shows the directory, the caller goes on. The mount that
+ * has removed the directory may be dead, so the check is repeated at growing intervals until it has
+ * an answer. By then the entry may have been deleted, so a repeat recreates no empty directory. */
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
@@ -20,6 +24,11 @@
 #include <stdlib.h>
 
 enum { CHECK_TRIES = 20 };
+enum {
+    PAUSE_MIN_MS = 1000,
+    PAUSE_MAX_MS = 30000,
+    EMPTY_LISTINGS_MAX = 4 /* a listing lacks a sloppy put until that has been handed off */
+};
 
 struct revival {
     struct fs *fs;
@@ -28,14 +37,24 @@ struct revival {
     struct slice name;                        /* owned: the key at which it is recreated */
     struct toystore_op location_op, entry_op; /* versions of the location record and our entry */
     unsigned tries;
-    struct waitq waiters;      /* wait for the check in progress */
+    bool may_be_recreated;     /* by this mount, so its own parent must be checked */
+    struct waitq waiters;      /* wait for the check in progress; a repeat has none */
     struct waitq next_waiters; /* wait for the next check: this one may predate their puts */
+
+    uint64_t timer; /* of the next repeat; 0 while a check runs */
+    unsigned pause_ms, empty_listings;
+    struct inode **ancestors; /* held for the repeats, because the kernel may forget them */
+    size_t ancestor_count, ancestor_capacity;
 };
 
 static void revival_free(struct revival *revival)
 {
+    fs_cancel_timer(revival->fs, &revival->timer);
     if (revival->inode)
         inode_release(revival->inode);
+    for (size_t i = 0; i < revival->ancestor_count; i++)
+        inode_release(revival->ancestors[i]);
+    free(revival->ancestors);
     slice_free(revival->name);
     blob_unref(&revival->prefix);
     free(revival);
@@ -43,24 +62,67 @@ static void revival_free(struct revival *revival)
 
 void parents_free(struct fs *fs)
 {
+    size_t unchecked = 0;
     MAP_VALUES (struct revival, revival, &fs->inodes->parents) {
+        unchecked += revival->pause_ms > 0 && revival->empty_listings == 0;
         waitq_discard(&revival->waiters);
         waitq_discard(&revival->next_waiters);
         revival_free(revival);
     }
     map_free(&fs->inodes->parents);
+    if (unchecked > 0)
+        fs_log(fs, 1,
+               "too few replicas answered to confirm that the directories of new files still exist "
+               "(%zu); if files are missing, toystore repair puts them into lost+found",
+               unchecked);
 }
+
+/* ---- starting, ending and repeating a check ---- */
 
 static void check_start(struct revival *revival);
 
-static void check_finish(struct revival *revival)
+static void check_begin(void *arg)
+{
+    struct revival *revival = arg;
+    revival->timer = 0;
+    revival->tries = 0;
+    check_start(revival);
+}
+
+static void hold_ancestors(struct revival *revival)
+{
+    struct slice prefix = blob_slice(revival->prefix);
+    for (unsigned depth = 0; depth < DIRECTORY_DEPTH_MAX && directory_step_up(revival->fs, &prefix);
+         depth++) {
+        struct inode *inode = directory_at(revival->fs, prefix);
+        if (inode == NULL)
+            continue;
+        ARRAY_RESERVE(revival->ancestors, revival->ancestor_count, revival->ancestor_capacity, 8);
+        revival->ancestors[revival->ancestor_count++] = inode;
+        inode_hold(inode);
+    }
+}
+
+static void schedule_repeat(struct revival *revival)
+{
+    struct fs *fs = revival->fs;
+    if (revival->pause_ms == 0)
+        hold_ancestors(revival);
+    revival->pause_ms = (unsigned)min_u64(2ULL * revival->pause_ms + PAUSE_MIN_MS, PAUSE_MAX_MS);
+    revival->timer = fs->face.after(fs->face.arg, revival->pause_ms, check_begin, revival);
+}
+
+static void check_end(struct revival *revival, bool has_answer)
 {
     struct waitq ended = {0};
     waitq_move(&ended, &revival->waiters);
     waitq_move(&revival->waiters, &revival->next_waiters);
+    if (!waitq_empty(&ended))
+        revival->empty_listings = 0;
     if (!waitq_empty(&revival->waiters)) {
-        revival->tries = 0;
-        check_start(revival);
+        check_begin(revival);
+    } else if (!has_answer) {
+        schedule_repeat(revival);
     } else {
         map_remove(&revival->fs->inodes->parents, blob_slice(revival->prefix));
         revival_free(revival);
@@ -68,15 +130,43 @@ static void check_finish(struct revival *revival)
     waitq_wake(&ended, 0);
 }
 
+static void check_finish(struct revival *revival)
+{
+    check_end(revival, true);
+}
+
+static void check_postpone(struct revival *revival)
+{
+    check_end(revival, false);
+}
+
 static void check_retry(struct revival *revival)
 {
     if (revival->tries < CHECK_TRIES)
         check_start(revival);
     else
-        check_finish(revival);
+        check_postpone(revival);
+}
+
+/* A check may end at once and leave the map, so each begins from the event loop. */
+void parents_flush(struct fs *fs)
+{
+    MAP_VALUES (struct revival, revival, &fs->inodes->parents) {
+        if (revival->timer == 0)
+            continue;
+        fs_cancel_timer(fs, &revival->timer);
+        fs_pause(fs, 0, check_begin, revival);
+    }
 }
 
 /* ---- recreating the directory ---- */
+
+/* Returns true if the directory can have a location record. A check without an inode has begun
+ * before directories could be renamed, and goes by the name even if they can be by now. */
+static bool has_location(const struct revival *revival)
+{
+    return revival->inode != NULL && dir_renames_supported(revival->fs);
+}
 
 static void recreate_on_parent_checked(void *arg, int error)
 {
@@ -88,6 +178,7 @@ static void recreate_on_parent_checked(void *arg, int error)
  * too. */
 static void recreate_finish(struct revival *revival)
 {
+    revival->may_be_recreated = false;
     if (revival->inode)
         inode_add_name(revival->inode, revival->name);
     parent_check(revival->fs, revival->name, recreate_on_parent_checked, revival);
@@ -117,11 +208,13 @@ static void recreate_on_put(void *arg, const struct toystore_result *result)
 {
     struct revival *revival = arg;
     revival->entry_op = result->op;
+    if (result->status != TOYSTORE_CONFLICT) /* a put that has failed may still take effect */
+        revival->may_be_recreated = true;
     if (result->status == TOYSTORE_CONFLICT)
         check_retry(revival);
     else if (result->status != TOYSTORE_OK)
-        check_finish(revival);
-    else if (dir_renames_supported(revival->fs))
+        check_postpone(revival);
+    else if (has_location(revival))
         dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_reread,
                           revival);
     else
@@ -167,7 +260,7 @@ static void recreate_on_location_put(void *arg, int error)
     if (error == -EEXIST)
         check_retry(revival);
     else if (error < 0)
-        check_finish(revival);
+        check_postpone(revival);
     else
         recreate_put(revival);
 }
@@ -192,7 +285,7 @@ static void recreate_on_name_read(void *arg, int error, const struct seen *seen)
         return;
     }
     if (error < 0 && error != -ENOENT) {
-        check_finish(revival);
+        check_postpone(revival);
         return;
     }
     if (error == 0)
@@ -208,7 +301,7 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
 {
     struct revival *revival = arg;
     if (error < 0) {
-        check_finish(revival);
+        check_postpone(revival);
         return;
     }
     revival->location_op = *location_op;
@@ -218,20 +311,47 @@ static void recreate_on_location_read(void *arg, int error, struct slice key,
 
 /* ---- checking that the directory exists ---- */
 
+static void recreate_begin(struct revival *revival)
+{
+    if (has_location(revival))
+        dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_read,
+                          revival);
+    else
+        recreate_put(revival);
+}
+
+static void repeat_on_listed(void *arg, const struct toystore_result *result)
+{
+    struct revival *revival = arg;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND)
+        check_postpone(revival);
+    else if (result->entry_count > 0 || result->more)
+        recreate_begin(revival);
+    else
+        check_end(revival, ++revival->empty_listings >= EMPTY_LISTINGS_MAX);
+}
+
 static void check_on_read(void *arg, int error, const struct seen *seen)
 {
     struct revival *revival = arg;
     enum parent_verdict verdict = dir_seal_judge(error, seen);
-    bool renames_enabled = dir_renames_supported(revival->fs);
+    bool is_gone = verdict == PARENT_GONE || (verdict == PARENT_REPLACED && has_location(revival));
+    struct toystore_request list = {.type = TOYSTORE_LIST,
+                                    .key = bytes_of(blob_slice(revival->prefix)),
+                                    .limit = NAMES_AT_ONCE,
+                                    .strict = 1};
     if (revival->inode)
         slice_replace(&revival->name, inode_key(revival->inode));
     if (verdict == PARENT_SEALED)
         dir_seal_remove(revival->fs, revival->name, seen, check_on_undo_put, revival);
-    else if (renames_enabled && (verdict == PARENT_GONE || verdict == PARENT_REPLACED))
-        dir_location_read(revival->fs, &revival->inode->seen.file, recreate_on_location_read,
-                          revival);
-    else if (verdict == PARENT_GONE)
-        recreate_put(revival);
+    else if (is_gone && waitq_empty(&revival->waiters))
+        fs_submit(revival->fs, &list, repeat_on_listed, revival);
+    else if (is_gone)
+        recreate_begin(revival);
+    else if (verdict == PARENT_UNKNOWN || seen->sloppy)
+        check_postpone(revival);
+    else if (verdict == PARENT_PRESENT && revival->may_be_recreated)
+        recreate_finish(revival);
     else
         check_finish(revival);
 }
@@ -261,8 +381,14 @@ void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg)
         return;
     }
     struct revival *revival = map_get(&fs->inodes->parents, prefix);
-    if (revival) {
+    if (revival && revival->timer == 0) {
         waitq_add(&revival->next_waiters, done, arg);
+        return;
+    }
+    if (revival) {
+        fs_cancel_timer(fs, &revival->timer);
+        waitq_add(&revival->waiters, done, arg);
+        check_begin(revival);
         return;
     }
     revival = base_alloc(sizeof *revival);

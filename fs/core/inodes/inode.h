@@ -559,7 +559,9 @@ bool handle_close_publishes(const struct handle *handle);
 /* ---- dir_recreate.c ---- */
 /* Call after creating `key`: checks that its parent exists, and recreates it otherwise. Calls
  * `done` (may be NULL) with 0 when the parent exists or cannot be checked, possibly synchronously.
- */
+ * In the second case, the check is repeated in the background. */
 void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
+/* Starts those repeats now, because the process is about to end. */
+void parents_flush(struct fs *fs);
 
 #endif

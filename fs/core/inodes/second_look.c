@@ -9,11 +9,13 @@
 #include <stdlib.h>
 
 enum { LATER_MS = 1000 }; /* than the deadline */
+enum { LISTINGS_MAX = 16, FAILURE_PAUSE_MS = 5000 };
 
 struct second_look {
     struct list link; /* in fs->inodes->second_looks, until it begins */
     struct fs *fs;
     uint64_t timer;
+    unsigned listings;
     int64_t removed_ns;
     enum removal_quorum quorum;
     bool may_be_reused; /* until directories move, a new one of that name has its entries there */
@@ -70,9 +72,23 @@ static void second_on_name_read(void *arg, const struct toystore_result *result)
     second_free(look_again);
 }
 
+static void second_due(void *arg);
+
+static void second_schedule(struct second_look *look_again, unsigned after_ms)
+{
+    struct fs *fs = look_again->fs;
+    list_push_back(&fs->inodes->second_looks, &look_again->link);
+    look_again->timer = fs->face.after(fs->face.arg, after_ms, second_due, look_again);
+}
+
 static void second_listed(void *arg, const struct toystore_result *result)
 {
     struct second_look *look_again = arg;
+    bool has_failed = result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND;
+    if (has_failed && ++look_again->listings < LISTINGS_MAX) {
+        second_schedule(look_again, FAILURE_PAUSE_MS);
+        return;
+    }
     if (result->status == TOYSTORE_OK && is_needed(look_again, result)) {
         fs_get(look_again->fs, look_again->name, 0, second_on_name_read, look_again);
         return;
@@ -110,7 +126,5 @@ void second_look(struct fs *fs, struct slice name, struct slice directory,
         inode_hold(look_again->directory);
     look_again->removed_ns = fs_wall_ns(fs);
     look_again->may_be_reused = !dir_renames_supported(fs);
-    list_push_back(&fs->inodes->second_looks, &look_again->link);
-    look_again->timer =
-        fs->face.after(fs->face.arg, fs->config.timeout_ms + LATER_MS, second_due, look_again);
+    second_schedule(look_again, fs->config.timeout_ms + LATER_MS);
 }

@@ -201,6 +201,7 @@ static void drain_on_published(void *arg, const struct toystore_result *result)
         end_drain(drain);
         return;
     }
+    parents_flush(fs);
     dir_times_flush(fs);
     quotas_flush(fs);
     locks_end(fs);

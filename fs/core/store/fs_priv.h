@@ -72,6 +72,7 @@ struct seen {
     bool conflict;      /* there are siblings that say something else */
     bool sibling;       /* asked for by a sibling's name: to be read, removed, moved, not changed */
 };
+    bool sloppy;        /* no quorum has answered, so the entry may have changed or be gone */
 
 static inline bool kind_is_file(enum toystore_kind kind)
 {
