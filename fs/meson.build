@@ -27,6 +27,7 @@ fs_names = [
   'core/entries/look.c',
   'core/entries/rename_committed.c',
   'core/entries/rename_intent.c',
+  'core/entries/stale_name.c',
   'core/handover/drain.c',
   'core/handover/state.c',
   'core/identity/find_by_id.c',

@@ -402,6 +402,7 @@ core_names = [
   'core/report/merge_copy.c',
   'core/report/merge_cycle.c',
   'core/report/merge_directory.c',
+  'core/report/merge_receipt.c',
   'core/report/merge_record.c',
   'core/report/merge_revive.c',
   'core/report/merge_sibling.c',

@@ -3,6 +3,7 @@
 
 #include "fs/core/entries/bucket_guard.h"
 #include "fs/core/entries/dir_seal.h"
+#include "fs/core/entries/stale_name.h"
 #include "fs/core/entries/trash.h"
 #include "vfs/vfs_install_priv.h"
 #include "vfs/vfs_sync.h"
@@ -26,15 +27,44 @@ static void check_on_checked(void *arg, int error)
     vfs_finish(call, error == -ENOTEMPTY ? -EPERM : error);
 }
 
+struct removal_check {
+    struct vfs_call call;
+    const struct vfs_node *next; /* the entry, and then each directory on its path */
+};
+
+/* An older mount does not flag the directories that it renames, so all are checked. */
+static void check_next_name(void *arg, int error)
+{
+    struct vfs_call *call = arg;
+    struct removal_check *check = container_of(call, struct removal_check, call);
+    struct fs *fs = call->vfs->fs;
+    if (error < 0) {
+        vfs_finish(call, error);
+        return;
+    }
+    while (check->next != NULL) {
+        const struct inode *inode = vfs_inode(check->next);
+        check->next = check->next->parent;
+        if (inode != fs->root && inode->seen.kind == TOYSTORE_DIRECTORY) {
+            stale_name_check(fs, inode_key(inode), &inode->seen.file, check_next_name, call);
+            return;
+        }
+    }
+    const struct inode *inode = vfs_inode(call->node);
+    bucket_guard_check(fs, inode_key(inode), &inode->seen, check_on_checked, call);
+}
+
 static void check_on_walked(struct vfs_call *call)
 {
-    const struct inode *inode = vfs_inode(call->node);
-    bucket_guard_check(call->vfs->fs, inode_key(inode), &inode->seen, check_on_checked, call);
+    container_of(call, struct removal_check, call)->next = call->node;
+    check_next_name(call, 0);
 }
 
 void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
 {
-    vfs_call_start_at_path(vfs_call_new(vfs, path, done, arg), check_on_walked, false);
+    struct removal_check *check = base_alloc(sizeof *check);
+    vfs_call_init(&check->call, NULL, vfs, path, done, arg);
+    vfs_call_start_at_path(&check->call, check_on_walked, false);
 }
 
 /* ---- vfs_make_trash() ---- */

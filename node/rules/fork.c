@@ -55,7 +55,7 @@ static void put_entries_key(struct buf *out, struct slice key, const struct vers
     key_entries(out, key, directory->attributes.flags, &id, directory->value);
 }
 
-static bool has_same_entries(struct slice key, const struct version *a, const struct version *b)
+bool fork_has_same_entries(struct slice key, const struct version *a, const struct version *b)
 {
     struct buf of_a = {0}, of_b = {0};
     put_entries_key(&of_a, key, a);
@@ -73,7 +73,7 @@ static bool has_same_content(struct slice key, const struct version *a, const st
     if (a->kind != b->kind)
         return false;
     if (a->kind == TOYSTORE_DIRECTORY)
-        return has_same_entries(key, a, b);
+        return fork_has_same_entries(key, a, b);
     if (a->kind == TOYSTORE_REFERENCE && !op_id_equal(&file_a, &file_b))
         return false;
     return a->kind == TOYSTORE_TOMBSTONE ||
@@ -91,6 +91,7 @@ bool fork_is_bookkeeping(struct slice key)
                                            KEY_ADMIN_LOG,
                                            KEY_BACKUP,
                                            KEY_QUOTA_USE,
+                                           KEY_MERGE_RECEIPTS,
                                            ".toystore/config/check",
                                            ".toystore/config/clock",
                                            ".toystore/config/failures",
@@ -132,6 +133,22 @@ static bool add_sibling(struct arena *arena, struct slice key, const struct fork
     if (fits)
         *record = merged;
     return fits;
+}
+
+/* Keeps in `record` what only the concurrent version `loser` has, if that is possible. */
+static enum fork_outcome keep_loser(struct arena *arena, struct slice key,
+                                    const struct fork_facts *facts, const struct version *loser,
+                                    struct record *record)
+{
+    const struct version *winner = &record->reg.version;
+    enum fork_access access = fork_file_access(winner, loser);
+    enum fork_outcome kept = access == ACCESS_OF_LOSER ? FORK_MODE_LEFT : FORK_MERGED;
+    if (access != ACCESS_UNKNOWN && has_same_content(key, winner, loser))
+        return kept;
+    if (access == ACCESS_OF_LOSER && winner->kind == TOYSTORE_FILE &&
+        fork_file_includes(winner, loser) && slice_equal(winner->extra, loser->extra))
+        return kept;
+    return add_sibling(arena, key, facts, loser, record) ? kept : FORK_DISPLACED;
 }
 
 /* ---- the ballot of the result ---- */
@@ -177,14 +194,22 @@ enum fork_outcome fork_merge(struct arena *arena, struct slice key, const struct
     const struct reg *loser = low_wins ? &high->reg : &low->reg;
     record_merge(arena, own, theirs, ret);
     ret->reg = *winner;
-    bool is_kept = descends_from(winner, loser) || fork_is_bookkeeping(key) ||
-                   has_same_content(key, &winner->version, &loser->version) ||
-                   add_sibling(arena, key, facts, &loser->version, ret);
+    enum fork_outcome outcome = descends_from(winner, loser) || fork_is_bookkeeping(key)
+                                    ? FORK_MERGED
+                                    : keep_loser(arena, key, facts, &loser->version, ret);
     if (!is_fixed) {
         /* The next replica that has the loser must not report it again. */
-        if (!is_kept)
+        if (outcome != FORK_MERGED && !record_has(ret, &loser->version.op))
             covers_add_one(arena, &ret->reg.version, &loser->version.op, facts->era);
         assign_ballot(facts, &ret->reg);
     }
-    return is_kept ? FORK_MERGED : FORK_DISPLACED;
+    return outcome;
+}
+
+const struct cover *fork_find_displaced(const struct reg *reg)
+{
+    for (size_t i = 0; reg->ballot.node == 0 && i < reg->version.cover_count; i++)
+        if (era_compare(reg->version.covers[i].era, reg->ballot.era) == 0)
+            return &reg->version.covers[i];
+    return NULL;
 }

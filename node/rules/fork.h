@@ -11,6 +11,9 @@
 /* In TOYSTORE_META: this node has taken part in a merge, and has not checked the store since. */
 #define META_MERGE_UNCHECKED "merge_unchecked"
 
+/* Followed by a node's id: see core/report/merge_receipt.c. */
+#define KEY_MERGE_RECEIPTS ".toystore/config/merged-"
+
 struct fork_facts {
     struct era era;       /* of the merge; every source has recorded it */
     struct era collected; /* a chain may have forgotten the puts of earlier eras */
@@ -23,6 +26,7 @@ struct fork_facts {
 enum fork_outcome {
     FORK_BY_BALLOT, /* the higher ballot is right, as in any merge */
     FORK_MERGED,    /* the result has every acknowledged version */
+    FORK_MODE_LEFT, /* likewise, but the winner has yet to get the loser's mode and owner */
     FORK_DISPLACED  /* the result lacks a version that cannot be a sibling as it is */
 };
 
@@ -31,6 +35,12 @@ enum fork_outcome {
 enum fork_outcome fork_merge(struct arena *arena, struct slice key, const struct fork_facts *facts,
                              const struct record *own, const struct record *theirs,
                              struct record *ret);
+
+/* If `reg` is the result of a merge that has displaced a version, returns the cover of that
+ * version, which has the era of the merge. Otherwise returns NULL. */
+const struct cover *fork_find_displaced(const struct reg *reg);
+/* Returns true if two versions of the directory `key` have the same prefix for their entries. */
+bool fork_has_same_entries(struct slice key, const struct version *a, const struct version *b);
 
 /* Returns true if a rolled-back replica's version `own` predates both the rollback and a collection
  * of tombstones. A current replica that lacks the key has then deleted it. */

@@ -4,6 +4,8 @@
 #include "rules/content_version.h"
 #include "wire/file_pieces.h"
 
+#include <sys/stat.h>
+
 static bool begins_with(struct slice whole, struct slice start)
 {
     return whole.size >= start.size && slice_equal(slice_of(whole.data, start.size), start);
@@ -108,4 +110,60 @@ bool fork_file_has_last_write(const struct version *one, const struct version *o
            has_more_writes(one, other) && !fork_file_includes(other, one) &&
            (one->attributes.mtime_ns > other->attributes.mtime_ns ||
             fork_file_includes(one, other));
+}
+
+/* ---- permissions ---- */
+
+bool fork_file_has_same_mode(const struct toystore_attributes *a,
+                             const struct toystore_attributes *b)
+{
+    return a->mode == b->mode && a->uid == b->uid && a->gid == b->gid;
+}
+
+static bool has_same_names_and_xattrs(const struct version *a, const struct version *b)
+{
+    struct file_pieces x, y;
+    return a->kind != TOYSTORE_INTERNAL ||
+           (file_pieces_open(a->value, &x) == 0 && file_pieces_open(b->value, &y) == 0 &&
+            slice_equal(x.names, y.names) && slice_equal(x.xattrs, y.xattrs));
+}
+
+/* A chmod or chown sets only the ctime, whereas a write or touch sets the mtime too. A rename or
+ * link changes the names, and a program that sets old times changes the atime. */
+static bool ends_with_chmod(const struct version *one, const struct version *other)
+{
+    const struct toystore_attributes *own = &one->attributes, *theirs = &other->attributes;
+    return own->ctime_ns > own->mtime_ns && has_same_names_and_xattrs(one, other) &&
+           (own->atime_ns == theirs->atime_ns || theirs->atime_ns == theirs->ctime_ns);
+}
+
+/* Returns true if the winner may get the loser's mode. The group bits may be the mask of an ACL
+ * that the winner lacks, and a write clears set-id bits for a reason. */
+static bool takes_mode(const struct version *winner, const struct version *loser)
+{
+    if (winner->kind != TOYSTORE_FILE && !slice_equal(winner->extra, loser->extra))
+        return false;
+    if (winner->kind == TOYSTORE_DIRECTORY || slice_equal(winner->value, loser->value))
+        return true;
+    return (loser->attributes.mode & ~winner->attributes.mode & (S_ISUID | S_ISGID)) == 0 &&
+           (fork_file_includes(winner, loser) || fork_file_has_last_write(winner, loser));
+}
+
+enum fork_access fork_file_access(const struct version *winner, const struct version *loser)
+{
+    /* A reference has only an outdated copy of its record's attributes. */
+    if (winner->kind != loser->kind || winner->kind == TOYSTORE_TOMBSTONE ||
+        winner->kind == TOYSTORE_REFERENCE)
+        return ACCESS_OF_WINNER;
+    if (fork_file_has_same_mode(&winner->attributes, &loser->attributes) &&
+        (winner->kind != TOYSTORE_DIRECTORY || slice_equal(winner->extra, loser->extra)))
+        return ACCESS_OF_WINNER;
+    struct op_id file = op_from_public(winner->attributes.file);
+    struct op_id other_file = op_from_public(loser->attributes.file);
+    bool by_winner = ends_with_chmod(winner, loser);
+    if (by_winner == ends_with_chmod(loser, winner) || !op_id_equal(&file, &other_file))
+        return ACCESS_UNKNOWN;
+    if (by_winner)
+        return ACCESS_OF_WINNER;
+    return takes_mode(winner, loser) ? ACCESS_OF_LOSER : ACCESS_UNKNOWN;
 }

@@ -14,4 +14,17 @@ bool fork_file_includes(const struct version *one, const struct version *other);
  * attributes or names. This is never true in both directions. */
 bool fork_file_has_last_write(const struct version *one, const struct version *other);
 
+/* Which of two versions of one file or directory has the permissions that are to stay: the mode,
+ * the owner, and a directory's extended attributes. */
+enum fork_access {
+    ACCESS_OF_WINNER, /* also if they are equal */
+    ACCESS_OF_LOSER,  /* it has had a chmod or chown, and the winner has the last write */
+    ACCESS_UNKNOWN    /* both may have been changed */
+};
+
+enum fork_access fork_file_access(const struct version *winner, const struct version *loser);
+/* Returns true if the mode and owner are equal. */
+bool fork_file_has_same_mode(const struct toystore_attributes *a,
+                             const struct toystore_attributes *b);
+
 #endif

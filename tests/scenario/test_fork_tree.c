@@ -9,6 +9,8 @@
 #include "core/report/merge_tasks.h"
 #include "rules/key.h"
 #include "rules/sibling_name.h"
+#include "tree/reap.h"
+#include "vfs/vfs_trash.h"
 #include "wire/file_pieces.h"
 
 #include <stdio.h>
@@ -580,6 +582,278 @@ static void a_later_chmod_does_not_hide_the_append_to_a_small_file(void **state)
     finish_without_damage();
 }
 
+/* ---- calls that mounted.h lacks ---- */
+
+static struct {
+    bool is_done;
+    int error;
+    uint64_t handle;
+    struct vfs_node *node;
+} call;
+
+static void call_on_answer(void *arg, const struct fs_answer *answer)
+{
+    (void)arg;
+    call.is_done = true;
+    call.error = answer->error;
+    call.handle = answer->handle;
+}
+
+static void call_on_result(void *arg, const struct vfs_result *result)
+{
+    if (arg != NULL)
+        call.node = vfs_node_ref(result->node);
+    call_on_answer(NULL, &(struct fs_answer){.error = result->error});
+}
+
+static void call_on_reaped(void *arg, int error, const char *why)
+{
+    (void)why;
+    call_on_answer(arg, &(struct fs_answer){.error = error});
+}
+
+static void call_on_freed(void *arg)
+{
+    call_on_answer(arg, &(struct fs_answer){0});
+}
+
+static int call_wait(void)
+{
+    cluster_run_until(&call.is_done, SETTLE_MS);
+    call.is_done = false;
+    return call.error;
+}
+
+/* ---- permissions ---- */
+
+static void overwrite_large(void)
+{
+    write_at("/a", 0, filled('1', LARGE));
+}
+
+static void overwrite_small(void)
+{
+    write_at("/a", 0, slice_str("COMMON"));
+}
+
+static void a_chmod_survives_in_either_history(void **state)
+{
+    static const struct {
+        history_fn *common, *chmod, *other;
+        const char *path;
+    } cases[] = {{make_large, chmod_a, append_first, "/a"},
+                 {make_large, chmod_a, overwrite_large, "/a"},
+                 {make_small, chmod_a, append_small, "/a"},
+                 {make_small, chmod_a, overwrite_small, "/a"},
+                 {make_directories, chmod_a, write_in_a, "/a"},
+                 {make_directories, chmod_a, rename_a_second, "/second"}};
+    unsigned dropped = 0;
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(cases); i++) {
+        history_fn *histories[] = {cases[i / 2].chmod, cases[i / 2].other};
+        merge(cases[i / 2].common, histories[i % 2], histories[1 - i % 2]);
+        if ((mounted_mode(mount, cases[i / 2].path) & 0777) != 0600) {
+            print_error("case %zu drops the chmod of history %zu\n", i / 2, i % 2 + 1);
+            dropped++;
+        }
+        finish_without_damage();
+    }
+    assert_int_equal(dropped, 0);
+}
+
+static void chmod_and_append(void)
+{
+    chmod_a();
+    append_first();
+}
+
+static void set_old_times(void)
+{
+    fs_setattr(mounted_fs(mount), mounted_node(mount, "/a"), 0, &(struct stat){0},
+               FS_SET_ATIME | FS_SET_MTIME, (struct fs_caller){0}, call_on_answer, NULL);
+    must(call_wait());
+}
+
+/* These set the ctime as a chmod does, and must not bring the old mode back. */
+static void a_rename_or_old_times_undo_no_chmod(void **state)
+{
+    (void)state;
+    merge(make_large, chmod_and_append, rename_a_second);
+    assert_int_equal(mounted_mode(mount, "/second") & 0777, 0600);
+    finish_without_damage();
+    merge(make_large, chmod_and_append, set_old_times);
+    assert_int_equal(mounted_mode(mount, "/a") & 0777, 0600);
+    finish_without_damage();
+}
+
+static void chmod_a_for_group(void)
+{
+    must(mounted_chmod(mount, "/a", 0660));
+}
+
+static void two_chmods_of_a_file_give_a_conflict_file(void **state)
+{
+    static history_fn *const makers[] = {make_small, make_large};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(makers); i++) {
+        merge(makers[i], chmod_a, chmod_a_for_group);
+        assert_int_equal(mounted_mode(mount, "/a") & 0777, 0660);
+        assert_non_null(conflict_of("a"));
+        assert_int_equal(mounted_mode(mount, conflict_of("a")) & 0777, 0400); /* read-only */
+        finish_without_damage();
+    }
+}
+
+static void two_chmods_of_a_directory_are_a_loss_with_its_path(void **state)
+{
+    (void)state;
+    merge(make_directories, chmod_a, chmod_a_for_group);
+    assert_int_equal(mounted_mode(mount, "/a") & 0777, 0660);
+    assert_loss("one version is not kept", "a");
+    finish();
+}
+
+/* ---- a merging node that stops before its tasks end ---- */
+
+static void lose_reads(bool lost)
+{
+    cluster_lose(METHOD_GET, lost);
+    cluster_lose(METHOD_LEASE, lost);
+}
+
+/* ROLLED merges, and the others recover from it. */
+static node_id merge_and_kill(history_fn *common, history_fn *first, history_fn *second)
+{
+    fork_histories(common, first, second);
+    lose_reads(true);
+    assert_int_equal(await_node(merge_tasks_are_pending), ROLLED);
+    cluster_run_ms(5000);
+    node_id merger = cluster_id(ROLLED);
+    cluster_kill(ROLLED);
+    lose_reads(false);
+    settle();
+    return merger;
+}
+
+static void the_tasks_of_a_removed_node_are_a_loss(void **state)
+{
+    (void)state;
+    node_id merger = merge_and_kill(make_large, append_first, append_second);
+    assert_int_equal(cluster_change(KNOWING, "remove", merger, true, false), TOYSTORE_OK);
+    cluster_run_ms(2 * SETTLE_MS);
+    assert_loss("one version is not kept", "a");
+    warning_ended(KNOWING, "merge_unfinished");
+    finish();
+}
+
+static void the_tasks_of_a_node_that_is_set_back_again_are_no_silent_loss(void **state)
+{
+    (void)state;
+    merge_and_kill(make_large, append_first, append_second);
+    cluster_restore_image(ROLLED);
+    cluster_restart(ROLLED);
+    cluster_run_ms(10 * SETTLE_MS);
+    assert_loss("one version is not kept", "a");
+    finish();
+}
+
+static void the_others_wait_for_the_tasks_of_a_stopped_node(void **state)
+{
+    (void)state;
+    merge_and_kill(make_large, append_first, append_second);
+    cluster_run_ms(10 * SETTLE_MS);
+    warning_raised(KNOWING, "merge_unfinished");
+    cluster_restart(ROLLED);
+    cluster_run_ms(SETTLE_MS);
+    warning_ended(KNOWING, "merge_unfinished");
+    assert_both_appends();
+    finish_without_damage();
+}
+
+static void slow_tasks_are_no_loss(void **state)
+{
+    (void)state;
+    fork_histories(make_large, append_first, append_second);
+    cluster_lose(METHOD_HINT_PUT, true);
+    cluster_run_ms(5 * SETTLE_MS);
+    assert_true(merge_tasks_are_pending(cluster_core(ROLLED)));
+    cluster_lose(METHOD_HINT_PUT, false);
+    settle();
+    assert_non_null(conflict_of("a"));
+    finish_without_damage();
+}
+
+/* ---- the stale name of a directory that both histories have renamed ---- */
+
+static struct vfs *vfs_of_mount(void)
+{
+    return vfs_new(&(struct vfs_config){
+        .face = *mounted_face(mount), .timeout_ms = 10000, .durable = true, .strict = 1});
+}
+
+static void finish_with_second_name(struct vfs *vfs)
+{
+    if (vfs != NULL) {
+        vfs_free(vfs, call_on_freed, NULL);
+        call_wait();
+    }
+    cluster_restart(ROLLED);
+    cluster_run_ms(SETTLE_MS);
+    assert_only_second_name();
+    finish_without_damage();
+}
+
+/* rm -r opens each directory before it unlinks the entries. */
+static void a_mount_removes_nothing_through_a_stale_name(void **state)
+{
+    (void)state;
+    merge_and_kill(make_directories, rename_a_first, rename_a_second);
+    fs_opendir(mounted_fs(mount), mounted_node(mount, "/first"), (struct fs_caller){0},
+               call_on_answer, NULL);
+    if (call_wait() == 0) {
+        fs_releasedir(mounted_fs(mount), call.handle);
+        must(mounted_unlink(mount, "/first/file"));
+    }
+    finish_with_second_name(NULL);
+}
+
+static void the_command_removes_nothing_through_a_stale_name(void **state)
+{
+    static const char *const paths[] = {"first", "first/file"};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        merge_and_kill(make_directories, rename_a_first, rename_a_second);
+        struct vfs *vfs = vfs_of_mount();
+        vfs_check_removable(vfs, (struct vfs_path){.text = paths[i]}, call_on_result, NULL);
+        assert_int_equal(call_wait(), -ENOENT);
+        finish_with_second_name(vfs);
+    }
+}
+
+static bool call_on_progress(void *arg, uint64_t removed)
+{
+    (void)arg;
+    (void)removed;
+    return true;
+}
+
+static void a_reaper_spares_a_directory_with_a_stale_name_in_its_tree(void **state)
+{
+    (void)state;
+    merge_and_kill(make_directories, move_a_into_b, rename_a_second);
+    struct vfs *vfs = vfs_of_mount();
+    vfs_stat(vfs, (struct vfs_path){.text = "b"}, call_on_result, &call);
+    must(call_wait());
+    vfs_move_to_trash(vfs, (struct vfs_path){.text = "b"}, vfs_node_identity(call.node).file,
+                      "0000000000000001", call_on_result, NULL);
+    vfs_node_unref(call.node);
+    must(call_wait());
+    reap_start(&(struct reap_options){
+        .vfs = vfs, .id = 1, .on_progress = call_on_progress, .done = call_on_reaped});
+    must(call_wait());
+    finish_with_second_name(vfs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -603,6 +877,17 @@ int main(void)
         cmocka_unit_test(a_name_without_its_record_can_be_removed),
         cmocka_unit_test(a_later_chmod_keeps_an_append),
         cmocka_unit_test(a_later_rename_keeps_an_append),
-        cmocka_unit_test(a_later_chmod_does_not_hide_the_append_to_a_small_file)};
+        cmocka_unit_test(a_later_chmod_does_not_hide_the_append_to_a_small_file),
+        cmocka_unit_test(a_chmod_survives_in_either_history),
+        cmocka_unit_test(a_rename_or_old_times_undo_no_chmod),
+        cmocka_unit_test(two_chmods_of_a_file_give_a_conflict_file),
+        cmocka_unit_test(two_chmods_of_a_directory_are_a_loss_with_its_path),
+        cmocka_unit_test(the_tasks_of_a_removed_node_are_a_loss),
+        cmocka_unit_test(the_tasks_of_a_node_that_is_set_back_again_are_no_silent_loss),
+        cmocka_unit_test(the_others_wait_for_the_tasks_of_a_stopped_node),
+        cmocka_unit_test(slow_tasks_are_no_loss),
+        cmocka_unit_test(a_mount_removes_nothing_through_a_stale_name),
+        cmocka_unit_test(the_command_removes_nothing_through_a_stale_name),
+        cmocka_unit_test(a_reaper_spares_a_directory_with_a_stale_name_in_its_tree)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
  *
  * Enters from mount/fuse/ops.c; leaves to store/submit.c. */
 #include "fs/core/entries/rename_intent.h"
+#include "fs/core/entries/stale_name.h"
 #include "fs/core/listing/conflicts.h"
 #include "fs/core/listing/control.h"
 #include "fs/core/listing/snapshots.h"
@@ -269,9 +270,9 @@ static void publish_children(struct listing *listing, struct slice directory)
 
 /* ---- the requests ---- */
 
-void fs_opendir(struct fs *fs, uint64_t id, struct fs_caller caller, fs_done_fn *done, void *arg)
+static void opendir_answer(struct fs *fs, struct inode *inode, struct fs_caller caller,
+                           fs_done_fn *done, void *arg)
 {
-    struct inode *inode = inode_get(fs, id);
     struct handle *handle = inode ? handle_new(inode, 0) : NULL;
     if (handle == NULL) {
         answer_error(inode ? -ENFILE : -ESTALE, done, arg);
@@ -282,6 +283,41 @@ void fs_opendir(struct fs *fs, uint64_t id, struct fs_caller caller, fs_done_fn 
     list_push_back(&fs->dirs, &handle->dir->link);
     struct fs_answer answer = {.handle = handle->id};
     done(arg, &answer);
+}
+
+struct opening {
+    struct inode *inode; /* held */
+    struct fs_caller caller;
+    fs_done_fn *done;
+    void *arg;
+};
+
+static void opendir_on_name_checked(void *arg, int error)
+{
+    struct opening opening = *(struct opening *)arg;
+    free(arg);
+    if (error == 0) {
+        opendir_answer(opening.inode->fs, opening.inode, opening.caller, opening.done, opening.arg);
+    } else {
+        inode_expire(opening.inode);
+        answer_error(error, opening.done, opening.arg);
+    }
+    inode_release(opening.inode);
+}
+
+/* A program opens a directory before it removes the entries, so a stale name is refused here. */
+void fs_opendir(struct fs *fs, uint64_t id, struct fs_caller caller, fs_done_fn *done, void *arg)
+{
+    struct inode *inode = inode_get(fs, id);
+    if (inode == NULL || !stale_name_is_possible(&inode->seen) || fs->config.past ||
+        store_is_silent(fs)) {
+        opendir_answer(fs, inode, caller, done, arg);
+        return;
+    }
+    struct opening opening = {inode, caller, done, arg};
+    inode_hold(inode);
+    stale_name_check(fs, inode_key(inode), &inode->seen.file, opendir_on_name_checked,
+                     base_copy(&opening, sizeof opening));
 }
 
 static bool dots(const struct handle *handle, uint64_t *offset, fs_entry_fn *entry, void *arg)

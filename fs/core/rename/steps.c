@@ -192,9 +192,11 @@ struct toystore_attributes rename_whiteout(struct fs *fs)
     return attributes;
 }
 
-/* Records in a file's entry that it came to its name through a rename. */
+/* Records in the entry of a file or directory that it came to its name through a rename. */
 static void mark_as_renamed(struct saved_entry *standing)
 {
+    if (standing->kind == TOYSTORE_DIRECTORY)
+        standing->attributes.flags |= FLAG_RENAMED;
     if (!kind_is_file(standing->kind))
         return;
     blob_unref(&standing->extra);

@@ -50,7 +50,9 @@ enum {
     FLAG_CLOSING = TOYSTORE_FLAG_CLOSING,
     /* The creator of this entry reports success only after it has found the directory intact
      * (vfs/vfs_install.c). It holds while ctime equals atime; any later change ends it. */
-    FLAG_INSTALLED = 1 << 8
+    FLAG_INSTALLED = 1 << 8,
+    /* A directory, which has no content version, has been renamed (entries/stale_name.h). */
+    FLAG_RENAMED = 1 << 9
 };
 
 /* A directory entry as it was read at one time. A reference includes its file record. */
@@ -70,9 +72,9 @@ struct seen {
     struct blob *extra; /* the name's moves, or extended attributes of what is no regular file */
     struct blob *equal; /* ops of siblings that say the same (store/siblings.h) */
     bool conflict;      /* there are siblings that say something else */
+    bool sloppy;        /* no quorum has answered, so the entry may have changed or be gone */
     bool sibling;       /* asked for by a sibling's name: to be read, removed, moved, not changed */
 };
-    bool sloppy;        /* no quorum has answered, so the entry may have changed or be gone */
 
 static inline bool kind_is_file(enum toystore_kind kind)
 {

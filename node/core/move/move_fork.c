@@ -136,11 +136,52 @@ static void drop_register(struct replica_work *work)
 }
 
 static void report_displaced(struct core *core, const struct replica_work *work,
-                             const struct record *theirs, const struct record *merged)
+                             const struct record *theirs, const struct record *merged,
+                             enum fork_outcome outcome)
 {
     const struct version *winner = &merged->reg.version, *own = &work->record.reg.version;
-    core->hooks->displaced(core, work->key, winner,
-                           op_id_equal(&winner->op, &own->op) ? &theirs->reg.version : own);
+    struct version loser = op_id_equal(&winner->op, &own->op) ? theirs->reg.version : *own;
+    if (outcome == FORK_MODE_LEFT && loser.kind != TOYSTORE_DIRECTORY) { /* its contents are kept */
+        loser.value = winner->value;
+        loser.extra = winner->extra;
+        loser.checksum = winner->checksum;
+        loser.attributes.size = winner->attributes.size;
+    }
+    core->hooks->displaced(core, work->key, winner, &loser);
+}
+
+/* Returns the cover of the version that the source has displaced in a merge that this replica has
+ * joined, or NULL. The replicas of a layout that has finished since need not know of that merge. */
+static const struct cover *displaced_by_source(struct core *core, const struct hold *hold,
+                                               const struct record *own,
+                                               const struct record *theirs)
+{
+    const struct cover *cover = theirs->has_register ? fork_find_displaced(&theirs->reg) : NULL;
+    if (cover == NULL || cover->era.epoch < view_partition(core, hold->partition)->fork.epoch ||
+        cover->era.layout < view_oldest(core)->number)
+        return NULL;
+    return own->has_register && ballot_compare(&own->reg.ballot, &theirs->reg.ballot) >= 0 ? NULL
+                                                                                           : cover;
+}
+
+void hold_watch_source(struct core *core, const struct hold *hold, const struct take *take,
+                       const struct replica_work *work, const struct record *theirs)
+{
+    bool has_joined = is_forked(core, hold->partition);
+    if ((has_joined || hold->mode == HOLD_FORKED) && fork_is_location(work->key))
+        core->hooks->relocated(core, work->key);
+    const struct cover *found =
+        has_joined ? displaced_by_source(core, hold, &work->record, theirs) : NULL;
+    if (found == NULL)
+        return;
+    struct cover cover = *found;
+    struct version loser = {.op = {cover.session, cover.sequence},
+                            .kind = TOYSTORE_INTERNAL,
+                            .node = hold->electorate.members[__builtin_ctz(take->source)],
+                            .covers = &cover,
+                            .cover_count = 1};
+    loser.checksum = version_checksum(&loser);
+    core->hooks->displaced(core, work->key, NULL, &loser);
 }
 
 bool hold_merge_fork(struct core *core, const struct hold *hold, const struct take *take,
@@ -158,14 +199,12 @@ bool hold_merge_fork(struct core *core, const struct hold *hold, const struct ta
         drop_register(work);
         return true;
     }
-    if (fork_is_location(work->key))
-        core->hooks->relocated(core, work->key);
     enum fork_outcome outcome =
         fork_merge(&work->arena, work->key, &facts, &work->record, theirs, &merged);
     if (outcome == FORK_BY_BALLOT)
         return false;
-    if (outcome == FORK_DISPLACED) /* first, so that no crash leaves the merge without its loss */
-        report_displaced(core, work, theirs, &merged);
+    if (outcome != FORK_MERGED) /* first, so that no crash leaves the merge without its loss */
+        report_displaced(core, work, theirs, &merged, outcome);
     work->record = merged;
     work->entry.settled = false;
     if (ballot_compare(&merged.reg.ballot, &work->entry.promised) > 0)

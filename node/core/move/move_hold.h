@@ -71,6 +71,10 @@ void hold_done(struct core *core, struct hold *hold);
 struct replica_work;
 bool hold_merge_fork(struct core *core, const struct hold *hold, const struct take *take,
                      struct replica_work *work, const struct record *theirs);
+/* Call before `theirs` is stored: reports a version that the source's merge has displaced, so that
+ * it is not forgotten if the source is lost. */
+void hold_watch_source(struct core *core, const struct hold *hold, const struct take *take,
+                       const struct replica_work *work, const struct record *theirs);
 /* move_take.c */
 sync_differ_fn hold_differs;
 /* Drops the damaged copies of what no source showed, then hold_done. */

@@ -177,7 +177,13 @@ static void find_losses(const struct core *core, const struct health_sink *sink)
         loss_list_warn(recorded, NULL, &line);
         health_emit_line(sink, HEALTH_data_lost, &(struct member){.id = 0}, &line);
     }
-    if (merge_tasks_are_pending(core))
+    const struct member *merger = members_find(core, merge_tasks_awaited(core));
+    if (merger != NULL && !members_alive(core, merger->id))
+        health_emit(sink, HEALTH_merge_unfinished, &core->self,
+                    "%s has stopped before it had finished a merge of two histories" REMEDY
+                    "this ends by itself once that node runs; replacing it records a loss",
+                    quote_name(merger->name));
+    else if (merge_tasks_are_pending(core))
         health_emit(sink, HEALTH_merge_unfinished, &core->self,
                     "%s is restoring names and conflict files after a merge of two histories" REMEDY
                     "this ends by itself; until then, do not stop the node or change those files",

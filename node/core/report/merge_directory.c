@@ -31,7 +31,8 @@ struct directory_task {
     struct slice prefix, location_key;
     struct toystore_op name_op, location_op;
     struct slice location;
-    struct slice name; /* that the directory keeps or gets */
+    struct version stale; /* what the task's key has, for TASK_DIRECTORY_NAME */
+    struct slice name;    /* that the directory keeps or gets */
 };
 
 static operation_enter_fn read_name, read_location, read_other, delete_name, list_entries,
@@ -92,6 +93,14 @@ static bool has_directory(const struct directory_task *directory, struct slice k
     return is_same;
 }
 
+static struct version version_of(struct merge_task *task, const struct toystore_version *entry)
+{
+    return (struct version){.op = op_from_public(entry->op),
+                            .kind = TOYSTORE_DIRECTORY,
+                            .attributes = entry->attributes,
+                            .extra = arena_copy(&task->arena, slice_public(entry->extra))};
+}
+
 static void name_on_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     (void)handle;
@@ -108,6 +117,7 @@ static void name_on_read(struct core *core, uint64_t handle, const struct toysto
     }
     if (task->kind == TASK_DIRECTORY_NAME) {
         directory->name_op = entry->op;
+        directory->stale = version_of(task, entry);
         set_directory(task, entry->attributes, op_from_public(entry->op),
                       slice_public(entry->value));
     } else if (result->status == TOYSTORE_OK) {
@@ -150,6 +160,19 @@ static void read_location(struct core *core, struct operation *operation)
     merge_task_get(core, current(core)->location_key, location_on_read);
 }
 
+/* Keeps a chmod of the version that goes, for the directory `entry` at its recorded name. A rename
+ * sets the ctime as a chmod does, so the ctime of a renamed version proves nothing. */
+static void keep_access(struct core *core, const struct toystore_version *entry)
+{
+    struct merge_task *task = merge_task_current(core);
+    struct version winner = version_of(task, entry);
+    struct version loser = task->kind == TASK_DIRECTORY_NAME ? current(core)->stale : task->loser;
+    winner.attributes.ctime_ns = winner.attributes.mtime_ns;
+    if (task->kind == TASK_DIRECTORY_NAME)
+        loser.attributes.ctime_ns = loser.attributes.mtime_ns;
+    merge_task_keep_access(core, current(core)->location, &winner, &loser);
+}
+
 static void other_on_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     (void)handle;
@@ -157,6 +180,8 @@ static void other_on_read(struct core *core, uint64_t handle, const struct toyst
     if (merge_task_has_failed(core, result) || waits_for_rename(core, directory_in(result)))
         return;
     bool is_there = has_directory(directory, directory->location, directory_in(result));
+    if (is_there)
+        keep_access(core, directory_in(result));
     if (merge_task_current(core)->kind == TASK_DIRECTORY_NAME)
         go_on(core, is_there ? DIRECTORY_DELETE : DIRECTORY_RELOCATE);
     else if (is_there)

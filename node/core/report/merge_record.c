@@ -1,8 +1,10 @@
 /* merge_record: the merge tasks that add to a file record what only the losing version had: its
- * names, or its later mode and owner. A record is deleted when no name that it lists refers to it,
- * so it must list the names of both histories. */
+ * names, or its mode and owner. An inline file or a directory gets those too. A record is deleted
+ * when no name that it lists refers to it, so it must list the names of both histories. */
 #include "core/report/merge_task.h"
 
+#include "rules/delegation.h"
+#include "rules/fork_file.h"
 #include "wire/file_names.h"
 
 #define STATE(name)      RECORD_##name
@@ -36,17 +38,28 @@ static bool unite_names(struct arena *arena, struct slice record, struct slice l
     return true;
 }
 
-/* If `loser` has a newer, different mode or owner, copies both to `file` and returns true. */
-static bool take_mode(struct toystore_attributes *file, const struct toystore_attributes *loser)
+/* Copies the loser's mode and owner to `file`, and returns true, unless `file` has them already or
+ * has got others since the merge. */
+static bool take_mode(struct toystore_attributes *file, const struct merge_task *task)
 {
-    if (file->ctime_ns >= loser->ctime_ns ||
-        (file->mode == loser->mode && file->uid == loser->uid && file->gid == loser->gid))
+    const struct toystore_attributes *loser = &task->loser.attributes;
+    bool is_changed = task->winner != NULL ? !fork_file_has_same_mode(file, task->winner)
+                                           : file->ctime_ns >= loser->ctime_ns;
+    if (is_changed || fork_file_has_same_mode(file, loser))
         return false;
     file->mode = loser->mode;
     file->uid = loser->uid;
     file->gid = loser->gid;
-    file->ctime_ns = loser->ctime_ns;
+    file->ctime_ns = file->ctime_ns < loser->ctime_ns ? loser->ctime_ns : file->ctime_ns + 1;
     return true;
+}
+
+/* Returns true if the key still has the loser's file. A name loses it through a rename. */
+static bool has_file(const struct merge_task *task, const struct toystore_result *result)
+{
+    return result->status == TOYSTORE_OK && result->versions[0].kind == task->loser.kind &&
+           (task->loser.kind == TOYSTORE_INTERNAL ||
+            same_op(result->versions[0].attributes.file, task->loser.attributes.file));
 }
 
 static void record_on_read(struct core *core, uint64_t handle, const struct toystore_result *result)
@@ -55,16 +68,18 @@ static void record_on_read(struct core *core, uint64_t handle, const struct toys
     struct merge_task *task = merge_task_current(core);
     if (merge_task_has_failed(core, result))
         return;
-    if (result->status != TOYSTORE_OK) { /* deleted before it listed the loser's names */
-        merge_task_end(core, task->kind == TASK_FILE_NAMES ? TASK_LOST : TASK_DONE);
+    if (!has_file(task, result)) { /* a deleted record needs no mode, but had other names */
+        bool is_needless = task->kind == TASK_FILE_MODE && task->loser.kind == TOYSTORE_INTERNAL;
+        merge_task_end(core, is_needless ? TASK_DONE : TASK_LOST);
         return;
     }
     const struct toystore_version *stored = &result->versions[0];
-    struct version record = {.kind = TOYSTORE_INTERNAL,
+    struct version record = {.kind = task->loser.kind,
                              .attributes = stored->attributes,
-                             .value = slice_public(stored->value)};
+                             .value = slice_public(stored->value),
+                             .extra = slice_public(stored->extra)};
     struct buf value = {0};
-    if (task->kind == TASK_FILE_MODE && !take_mode(&record.attributes, &task->loser.attributes)) {
+    if (task->kind == TASK_FILE_MODE && !take_mode(&record.attributes, task)) {
         merge_task_end(core, TASK_DONE);
         return;
     }

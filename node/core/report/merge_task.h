@@ -17,9 +17,11 @@ enum merge_task_kind {
     TASK_REPLACED_DIRECTORY = 'c', /* give the loser a name if it has entries and no name */
     TASK_REMOVED_DIRECTORY = 'd',  /* record a loss in the same case */
     TASK_CYCLE = 'e',              /* record a loss if the directory is below itself */
-    TASK_FILE_MODE = 'f',          /* give the file the loser's mode and owner */
+    TASK_FILE_MODE = 'f',          /* give the file or directory the loser's mode and owner */
     TASK_FILE_REVIVE = 'g', /* give the file a name if the loser, a deletion, has left none */
-    TASK_FILE_COPY = 'h'    /* copy the loser to a conflict file */
+    TASK_FILE_COPY = 'h',   /* copy the loser to a conflict file */
+    TASK_RECEIPT = 'r',     /* store that the tasks above are done */
+    TASK_WATCH = 'w'        /* record a loss unless the node that has the loser stores that */
 };
 
 struct merge_task {
@@ -28,15 +30,34 @@ struct merge_task {
     enum merge_task_kind kind;
     struct slice key;
     struct version loser;
-    struct slice sibling_key;        /* of merge_sibling_put() */
-    void *state;                     /* of the file that carries it out; in the arena */
-    void (*free_state)(void *state); /* may be NULL */
+    const struct toystore_attributes *winner; /* of TASK_FILE_MODE; NULL if 0.4.0 has stored it */
+    struct slice sibling_key;                 /* of merge_sibling_put() */
+    void *state;                              /* of the file that carries it out; in the arena */
+    void (*free_state)(void *state);          /* may be NULL */
 };
 
-enum merge_task_result { TASK_DONE, TASK_LOST, TASK_REPEAT };
+enum merge_task_result { TASK_DONE, TASK_LOST, TASK_REPEAT, TASK_WAITS };
+
+/* The state of merge_receipt.c that outlasts a task. */
+struct merge_receipts {
+    bool is_due; /* `busy` is set */
+    struct timer busy;
+    node_id awaited;      /* by the last watch */
+    struct op_id version; /* of its receipt */
+    uint64_t silent_since_us;
+};
+
+struct merge_receipts *merge_receipts(const struct core *core);
+/* Has this node show the other replicas that it is working, until it puts its receipt. */
+void merge_receipt_note_busy(struct core *core);
+/* Stores a task that gives `winner`, which is at `key`, the permissions of `loser` if those are to
+ * stay. Records a loss if it is unknown which are. */
+void merge_task_keep_access(struct core *core, struct slice key, const struct version *winner,
+                            const struct version *loser);
 
 struct merge_task *merge_task_current(const struct core *core);
-/* Ends the current task. TASK_LOST records a loss at its key; TASK_REPEAT begins it again. */
+/* Ends the current task. TASK_LOST records a loss at its key; TASK_REPEAT begins it again.
+ * TASK_WAITS does so too, however often it is needed. */
 void merge_task_end(struct core *core, enum merge_task_result result);
 /* Retries the current merge task's step after a pause. Ends the task, and records a data loss, if
  * the step keeps failing although all storage nodes run. */
@@ -73,5 +94,7 @@ void merge_cycle_begin(struct core *core, struct merge_task *task);
 void merge_record_begin(struct core *core, struct merge_task *task);
 void merge_revive_begin(struct core *core, struct merge_task *task);
 void merge_copy_begin(struct core *core, struct merge_task *task);
+void merge_receipt_begin(struct core *core, struct merge_task *task);
+void merge_watch_begin(struct core *core, struct merge_task *task);
 
 #endif

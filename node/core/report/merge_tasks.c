@@ -1,9 +1,10 @@
 /* merge_tasks: see merge_tasks.h. A task is the key "merge/" KIND OP KEY in TOYSTORE_META, where OP
- * is that of the loser. Its value is a record with the loser. Only the running task is in memory.
- */
+ * is that of the loser. Its value is a record with the loser, and for TASK_FILE_MODE with the
+ * winner's attributes as a sloppy put. Only the running task is in memory. */
 #include "core/report/merge_tasks.h"
 
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/report/displaced.h"
 #include "core/report/merge_task.h"
 #include "core/view/view.h"
@@ -21,6 +22,7 @@ enum {
     KIND_AT = sizeof META_TASKS - 1,
     KEY_AT = KIND_AT + 1 + OP_TEXT_SIZE,
     POLL_MS = 100,
+    WAIT_MS = 250,
     RETRY_MS = 1000,
     MISSES_MAX = 10,  /* of all tasks since the last new one, while all storage nodes run */
     FAILURES_MAX = 60 /* without progress, while all storage nodes run */
@@ -32,7 +34,9 @@ struct merge_tasks {
     struct timer timer;
     struct merge_task task;
     struct slice stored_key; /* of `task`, in its arena */
+    uint64_t added_before;   /* `added` when `task` was read */
     unsigned failures, misses;
+    struct merge_receipts receipts;
 };
 
 struct merge_tasks *merge_tasks_new(void)
@@ -57,6 +61,16 @@ void merge_tasks_free(struct merge_tasks *tasks)
 bool merge_tasks_are_pending(const struct core *core)
 {
     return core->merge_tasks->state == QUEUE_BUSY;
+}
+
+node_id merge_tasks_awaited(const struct core *core)
+{
+    return core->merge_tasks->receipts.awaited;
+}
+
+struct merge_receipts *merge_receipts(const struct core *core)
+{
+    return &core->merge_tasks->receipts;
 }
 
 struct merge_task *merge_task_current(const struct core *core)
@@ -90,11 +104,12 @@ static void task_begin(struct core *core, const struct scan_pair *pair)
     struct slice stored = core->merge_tasks->stored_key = arena_copy(&task->arena, pair->key);
     struct record record = {0};
     bool is_valid =
-        stored.size > KEY_AT &&
+        stored.size >= KEY_AT &&
         record_decode(&task->arena, arena_copy(&task->arena, pair->value), &record) == 0;
     task->kind = is_valid ? stored.data[KIND_AT] : '?';
     task->key = is_valid ? slice_of(stored.data + KEY_AT, stored.size - KEY_AT) : slice_of(NULL, 0);
     task->loser = record.reg.version;
+    task->winner = record.sloppy_count > 0 ? &record.sloppy[0].version.attributes : NULL;
     switch (task->kind) {
     case TASK_DIRECTORY_NAME:
     case TASK_REPLACED_DIRECTORY:
@@ -114,6 +129,12 @@ static void task_begin(struct core *core, const struct scan_pair *pair)
     case TASK_FILE_COPY:
         merge_copy_begin(core, task);
         break;
+    case TASK_RECEIPT:
+        merge_receipt_begin(core, task);
+        break;
+    case TASK_WATCH:
+        merge_watch_begin(core, task);
+        break;
     default:
         merge_task_end(core, TASK_LOST);
     }
@@ -123,9 +144,18 @@ static void queue_on_scanned(struct core *core, const struct core_event *event,
                              struct resume resume)
 {
     struct merge_tasks *tasks = core->merge_tasks;
+    struct slice first = event->pair_count > 0 ? event->pairs[0].key : slice_of(NULL, 0);
+    int kind = first.size > KIND_AT ? first.data[KIND_AT] : 0;
+    tasks->added_before = resume.handle;
     if (event->pair_count > 0)
         tasks->state = QUEUE_BUSY;
-    if (event->pair_count > 0 && is_serving(core))
+    if (kind != TASK_WATCH)
+        tasks->receipts.awaited = 0;
+    if (event->pair_count > 0 && kind != TASK_WATCH)
+        merge_receipt_note_busy(core);
+    /* A receipt also stands for the tasks that were added during the scan. */
+    bool is_next = kind != TASK_RECEIPT || resume.handle == tasks->added;
+    if (event->pair_count > 0 && is_next && is_serving(core))
         task_begin(core, &event->pairs[0]);
     else if (event->status != 0)
         queue_continue(core, RETRY_MS);
@@ -186,9 +216,11 @@ static bool count_failure(struct core *core)
 void merge_task_end(struct core *core, enum merge_task_result result)
 {
     struct merge_tasks *tasks = core->merge_tasks;
-    if (result == TASK_REPEAT && !count_failure(core)) {
+    if (tasks->task.kind == TASK_RECEIPT && tasks->added != tasks->added_before)
+        result = TASK_WAITS;
+    if (result == TASK_WAITS || (result == TASK_REPEAT && !count_failure(core))) {
         task_clear(&tasks->task);
-        queue_continue(core, POLL_MS);
+        queue_continue(core, result == TASK_WAITS ? WAIT_MS : POLL_MS);
         return;
     }
     if (result != TASK_DONE)
@@ -276,20 +308,20 @@ void merge_task_on_last_put(struct core *core, uint64_t handle,
 /* ---- new tasks ---- */
 
 /* Commits a merge task before the merged record, so no crash keeps the record without the task. */
-static void add(struct core *core, enum merge_task_kind kind, struct slice key,
-                const struct version *loser)
+static void add_record(struct core *core, enum merge_task_kind kind, struct slice key,
+                       const struct record *record)
 {
     struct merge_tasks *tasks = core->merge_tasks;
     struct batch batch = {.need = BATCH_ESSENTIAL};
     struct buf stored = {0}, value = {0};
     char op[OP_TEXT_SIZE + 1];
-    op_text(op, loser != NULL ? &loser->op : &(struct op_id){0});
+    op_text(op, &record->reg.version.op);
     buf_append(&stored, META_TASKS, KIND_AT);
     buf_append(&stored, &(uint8_t){(uint8_t)kind}, 1);
     buf_append(&stored, op, OP_TEXT_SIZE);
     buf_append(&stored, key.data, key.size);
-    if (loser != NULL)
-        record_encode(&value, &(struct record){.has_register = true, .reg.version = *loser});
+    if (record->has_register)
+        record_encode(&value, record);
     batch_put(&batch, TOYSTORE_META, buf_slice(&stored), buf_slice(&value));
     disk_commit(core, &batch, false, (struct resume){0});
     buf_free(&stored);
@@ -299,6 +331,36 @@ static void add(struct core *core, enum merge_task_kind kind, struct slice key,
     tasks->state = QUEUE_BUSY;
     tasks->added++;
     tasks->misses = 0;
+}
+
+static void add(struct core *core, enum merge_task_kind kind, struct slice key,
+                const struct version *loser)
+{
+    struct record record = {.has_register = loser != NULL};
+    if (loser != NULL)
+        record.reg.version = *loser;
+    add_record(core, kind, key, &record);
+}
+
+static void add_mode(struct core *core, struct slice key, const struct version *winner,
+                     const struct version *loser)
+{
+    struct sloppy before = {
+        .version = {.op = winner->op, .kind = winner->kind, .attributes = winner->attributes}};
+    before.version.checksum = version_checksum(&before.version);
+    struct record record = {
+        .has_register = true, .reg.version = *loser, .sloppy = &before, .sloppy_count = 1};
+    add_record(core, TASK_FILE_MODE, key, &record);
+}
+
+void merge_task_keep_access(struct core *core, struct slice key, const struct version *winner,
+                            const struct version *loser)
+{
+    enum fork_access access = fork_file_access(winner, loser);
+    if (access == ACCESS_OF_LOSER)
+        add_mode(core, key, winner, loser);
+    else if (access == ACCESS_UNKNOWN)
+        displaced_add(core, key);
 }
 
 /* Stores the tasks that preserve the names, data and mode of the file version `loser`. Returns
@@ -313,16 +375,40 @@ static bool add_for_file(struct core *core, struct slice key, const struct versi
         add(core, TASK_FILE_NAMES, key, loser);
     if (file_name_is_bucket(key))
         return true;
-    if (!fork_file_includes(winner, loser) || !slice_equal(kept.xattrs, lost.xattrs))
+    enum fork_access access = fork_file_access(winner, loser);
+    if (access == ACCESS_OF_LOSER)
+        add_mode(core, key, winner, loser);
+    if (access == ACCESS_UNKNOWN || !fork_file_includes(winner, loser) ||
+        !slice_equal(kept.xattrs, lost.xattrs))
         add(core, TASK_FILE_COPY, key, loser);
-    else if (loser->attributes.ctime_ns > winner->attributes.ctime_ns)
-        add(core, TASK_FILE_MODE, key, loser);
     return true;
+}
+
+/* Returns true if the versions are of one file or directory, and can differ only in attributes. */
+static bool has_same_contents(struct slice key, const struct version *winner,
+                              const struct version *loser)
+{
+    if (winner->kind != loser->kind ||
+        ((winner->attributes.flags | loser->attributes.flags) & TOYSTORE_FLAG_MOVING))
+        return false;
+    if (winner->kind == TOYSTORE_DIRECTORY)
+        return fork_has_same_entries(key, winner, loser);
+    return winner->kind != TOYSTORE_REFERENCE && slice_equal(winner->value, loser->value) &&
+           slice_equal(winner->extra, loser->extra);
 }
 
 void merge_tasks_on_displaced(struct core *core, struct slice key, const struct version *winner,
                               const struct version *loser)
 {
+    /* An older node puts no receipt. A node that only watches puts one for those that follow it. */
+    if (protocol_allows(core, PROTOCOL_MERGE_RECEIPTS)) {
+        add(core, TASK_RECEIPT, slice_of(NULL, 0), NULL);
+        merge_receipt_note_busy(core);
+        if (winner == NULL)
+            add(core, TASK_WATCH, key, loser);
+    }
+    if (winner == NULL)
+        return;
     bool is_of_file = key_has_prefix(key, KEY_FILES) || file_name_is_bucket(key);
     if (loser->kind == TOYSTORE_TOMBSTONE && key_has_prefix(key, KEY_FILES))
         add(core, TASK_FILE_REVIVE, key, loser);
@@ -330,6 +416,10 @@ void merge_tasks_on_displaced(struct core *core, struct slice key, const struct 
         return;
     if (is_of_file && add_for_file(core, key, winner, loser))
         return;
+    if (has_same_contents(key, winner, loser)) {
+        merge_task_keep_access(core, key, winner, loser);
+        return;
+    }
     if (fork_is_location(key) && loser->value.size > 0) {
         add(core, TASK_DIRECTORY_NAME, loser->value, NULL);
         return;

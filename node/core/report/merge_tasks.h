@@ -14,9 +14,14 @@ void merge_tasks_free(struct merge_tasks *tasks);
 /* Resumes the stored tasks that finish a merge of diverged replicas, after a restart. */
 void merge_tasks_start(struct core *core);
 bool merge_tasks_are_pending(const struct core *core);
+/* Returns the node whose merge tasks this one is waiting for, or 0. */
+node_id merge_tasks_awaited(const struct core *core);
 
 /* Stores the tasks that preserve the data and names of the version `loser`, or else records a data
- * loss. Call it before a merge replaces `loser` with `winner` at `key`. */
+ * loss. Call it before a merge replaces `loser` with `winner` at `key`.
+ *
+ * If `winner` is NULL, the replica `loser->node` has done that. `loser` then has only its op, and
+ * one cover with the era of the merge. */
 void merge_tasks_on_displaced(struct core *core, struct slice key, const struct version *winner,
                               const struct version *loser);
 /* Stores a task that checks whether a merge has made a directory its own ancestor. `key` is that of
