@@ -62,7 +62,7 @@ static void revival_free(struct revival *revival)
 
 void parents_free(struct fs *fs)
 {
-    size_t unchecked = 0;
+    size_t unchecked = fs->inodes->unchecked_parents;
     MAP_VALUES (struct revival, revival, &fs->inodes->parents) {
         unchecked += revival->pause_ms > 0 && revival->empty_listings == 0;
         waitq_discard(&revival->waiters);
@@ -114,6 +114,7 @@ static void schedule_repeat(struct revival *revival)
 
 static void check_end(struct revival *revival, bool has_answer)
 {
+    struct inodes *inodes = revival->fs->inodes;
     struct waitq ended = {0};
     waitq_move(&ended, &revival->waiters);
     waitq_move(&revival->waiters, &revival->next_waiters);
@@ -121,10 +122,11 @@ static void check_end(struct revival *revival, bool has_answer)
         revival->empty_listings = 0;
     if (!waitq_empty(&revival->waiters)) {
         check_begin(revival);
-    } else if (!has_answer) {
+    } else if (!has_answer && !inodes->is_ending) {
         schedule_repeat(revival);
     } else {
-        map_remove(&revival->fs->inodes->parents, blob_slice(revival->prefix));
+        inodes->unchecked_parents += !has_answer && revival->empty_listings == 0;
+        map_remove(&inodes->parents, blob_slice(revival->prefix));
         revival_free(revival);
     }
     waitq_wake(&ended, 0);

@@ -140,6 +140,8 @@ struct inodes {
     size_t unsynced_count;
     struct slab unsynced_slab;
     struct list second_looks; /* rechecks of removed directories (second_look.c) */
+    bool is_ending;           /* fs_drain() has begun, so no failed check or recheck is repeated */
+    size_t unchecked_parents; /* checks that have ended without an answer since */
     struct list known;        /* non-directories that the kernel caches, in LRU order */
     size_t known_count;
     struct list valued; /* inodes that cache their value */

@@ -85,7 +85,7 @@ static void second_listed(void *arg, const struct toystore_result *result)
 {
     struct second_look *look_again = arg;
     bool has_failed = result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND;
-    if (has_failed && ++look_again->listings < LISTINGS_MAX) {
+    if (has_failed && !look_again->fs->inodes->is_ending && ++look_again->listings < LISTINGS_MAX) {
         second_schedule(look_again, FAILURE_PAUSE_MS);
         return;
     }

@@ -230,6 +230,7 @@ void fs_drain(struct fs *fs, void (*done)(void *arg), void *arg)
 {
     struct drain *drain = base_alloc(sizeof *drain);
     *drain = (struct drain){.fs = fs, .pending = 1, .done = done, .arg = arg};
+    fs->inodes->is_ending = true;
     export_gc_stop(fs);
     struct list *link = fs->contents->all.next;
     while (link != &fs->contents->all) {
