@@ -59,12 +59,15 @@ static int record_read(struct store_client *client, struct key_record *ret)
     return EXIT_DONE;
 }
 
-/* Changes the keys in memory. Returns the reason why it cannot, or NULL. */
-typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_access_key *key);
+/* Changes the keys in memory. Returns the reason why it cannot, or NULL. It may complete `logged`,
+ * which is announced after the first call. */
+typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_access_key *key,
+                              struct logged_change *logged);
 
 struct key_edit {
     change_fn *change;
     const struct s3_access_key *key;
+    struct logged_change *logged;
 };
 
 /* A refused change is not logged, because a refused word may be a mistyped secret. */
@@ -74,8 +77,9 @@ static bool record_edit(struct store_client *client, void *arg, struct toystore_
     const struct key_edit *edit = arg;
     struct key_record record;
     client->exit_status = record_read(client, &record);
-    const char *refusal =
-        client->exit_status == EXIT_DONE ? edit->change(&record.keys, edit->key) : NULL;
+    const char *refusal = client->exit_status == EXIT_DONE
+                              ? edit->change(&record.keys, edit->key, edit->logged)
+                              : NULL;
     if (refusal) {
         client_complain(edit->key->name, refusal);
         client->exit_status = EXIT_NO;
@@ -94,7 +98,8 @@ static int record_change(struct cli *cli, change_fn *change, const struct s3_acc
 {
     struct store_client *client = &cli->client;
     struct setting_change update = {S3_ACCESS_KEYS_RECORD, TRIES_MAX, .logged = logged,
-                                    .edit = record_edit, .arg = &(struct key_edit){change, key}};
+                                    .edit = record_edit,
+                                    .arg = &(struct key_edit){change, key, logged}};
     enum toystore_status status;
     enum setting_end end = setting_apply(client, update, &status);
     if (end != SETTING_ANSWERED)
@@ -216,18 +221,22 @@ static int list_keys(struct cli *cli)
 
 /* ---- key rm ---- */
 
-static const char *remove_from(struct s3_access_keys *keys, const struct s3_access_key *key)
+/* The user may have named the key by its ID, which does not belong in the log. */
+static const char *remove_from(struct s3_access_keys *keys, const struct s3_access_key *key,
+                               struct logged_change *logged)
 {
     size_t at = find_key(keys, key->name);
     if (at == keys->count)
         return "no such access key; see toystore key ls";
+    if (logged->state == LOGGED_NOT_BEGUN)
+        *logged = change_describe("key", "revoked the S3 key %s", keys->items[at].name);
     memmove(&keys->items[at], &keys->items[at + 1], (--keys->count - at) * sizeof *key);
     return NULL;
 }
 
 static int remove_key(struct cli *cli)
 {
-    struct logged_change logged = change_describe("key", "revoked the S3 key %s", cli->argv[2]);
+    struct logged_change logged = {.state = LOGGED_NOT_BEGUN};
     int status =
         record_change(cli, remove_from, &(struct s3_access_key){.name = cli->argv[2]}, &logged);
     if (status == EXIT_DONE && cli->json)
@@ -237,8 +246,10 @@ static int remove_key(struct cli *cli)
 
 /* ---- key add ---- */
 
-static const char *add_to(struct s3_access_keys *keys, const struct s3_access_key *key)
+static const char *add_to(struct s3_access_keys *keys, const struct s3_access_key *key,
+                          struct logged_change *logged)
 {
+    (void)logged;
     if (find_key(keys, key->name) < keys->count)
         return "an access key with this name exists; choose another name, or remove that key";
     if (find_key(keys, key->id) < keys->count)

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <fnmatch.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* ---- options ---- */
@@ -128,6 +129,23 @@ static size_t generated_size(struct slice text)
     return looks_generated(slice_of(text.data, size)) ? size : 0;
 }
 
+/* Earlier releases have logged a revoked S3 key as the user has named it, which may be its ID.
+ * Returns the size of the word at `at` if it is such a key, and no entry gives it as a name. */
+static size_t revoked_key_size(struct slice text, size_t at)
+{
+    static const char before[] = "revoked the S3 key ";
+    char added[200];
+    size_t size = 0;
+    if (at < strlen(before) || memcmp(text.data + at - strlen(before), before, strlen(before)) != 0)
+        return 0;
+    while (at + size < text.size && text.data[at + size] > ' ' && text.data[at + size] != '"' &&
+           text.data[at + size] != '\\')
+        size++;
+    snprintf(added, sizeof added, "S3 key %.*s for ", (int)min_size(size, sizeof added),
+             (const char *)text.data + at);
+    return memmem(text.data, text.size, added, strlen(added)) != NULL ? 0 : size;
+}
+
 void redact_secrets(struct slice text, const struct slice *secrets, size_t count, struct buf *out)
 {
     bool begins_secret[256] = {false}, begins_word = true;
@@ -139,6 +157,7 @@ void redact_secrets(struct slice text, const struct slice *secrets, size_t count
         struct slice rest = slice_of(text.data + at, text.size - at);
         size_t size = max_size(begins_secret[*rest.data] ? known_size(rest, secrets, count) : 0,
                                begins_word ? generated_size(rest) : 0);
+        size = max_size(size, begins_word ? revoked_key_size(text, at) : 0);
         if (at >= hidden_end && size > 0)
             buf_append(out, REDACTED, strlen(REDACTED));
         else if (at >= hidden_end)

@@ -23,7 +23,8 @@ enum log_format {
 void redact_log(struct slice text, enum log_format format, struct buf *out);
 
 /* Appends `text` without the `secrets`, or their beginnings of at least REDACT_MATCH_MIN bytes, and
- * without words that have the form of a generated secret, password or S3 key. */
+ * without words that have the form of a generated secret, password or S3 key, or that may be
+ * the ID of a revoked key. */
 void redact_secrets(struct slice text, const struct slice *secrets, size_t count, struct buf *out);
 
 #endif

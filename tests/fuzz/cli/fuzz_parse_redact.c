@@ -26,6 +26,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
                                          "\n",
                                          "\\n",
                                          "<3>",
+                                         "revoked the S3 key ",
                                          "Jan  2 host toystored[7]: ",
                                          "2026-12-24T13:05:00.000Z info: ",
                                          "x: no such option",

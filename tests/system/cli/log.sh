@@ -40,6 +40,8 @@ change key 'added the read-only S3 key reader for docs' key add reader --below d
 secret=$(sed -n 's/^AWS_SECRET_ACCESS_KEY=//p' "$work/out")
 change key 'imported the read-write S3 key old for /' key add old --import <<<'OLDACCESSKEY imported-secret'
 change key 'revoked the S3 key old' key rm old
+change key 'imported the read-write S3 key other for /' key add other --import <<<'OTHERACCESSKEY imported-secret'
+change key 'revoked the S3 key other' key rm OTHERACCESSKEY
 before=$(ts 1 log)
 ts 1 key rm "$secret" 2>/dev/null && fail "key rm takes a secret key"
 ts 1 remove nobody 2>/dev/null && fail "nobody is removed"

@@ -13,7 +13,7 @@ foreach protocol : ['5', '6', '7', '8']
   test('upgrade_release_' + protocol, bash, args: [files('release.sh'), protocol], suite: 'system', timeout: 600,
        priority: 1, env: system_env)
 endforeach
-foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'old_reports']
+foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'old_reports', 'report_revoked_key']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
 endforeach
 # These rely on what protocol version 7 lacks.
