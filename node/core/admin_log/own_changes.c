@@ -57,9 +57,9 @@ static void compare_member(struct core *core, const struct layout *layout,
     char text[ADMIN_TEXT_MAX + 1], zone[ZONE_TEXT_SIZE];
     node_id id = after != NULL ? after->id : before->id;
     const struct member *member = members_find(core, id);
-    size_t used =
-        (size_t)snprintf(text, sizeof text, "%s (%016llx) ",
-                         member != NULL ? member->name : "a node", (unsigned long long)id);
+    const char *name = members_name(core, id);
+    size_t used = (size_t)snprintf(text, sizeof text, "%s (%016llx) ",
+                                   name != NULL ? name : "a node", (unsigned long long)id);
     if (after == NULL)
         snprintf(text + used, sizeof text - used, "left the ring%s",
                  gone_is(core, id) ? " by force" : "");

@@ -17,6 +17,7 @@ void members_free(struct members *members)
     for (size_t i = 0; i < members->count; i++)
         free(members->list[i]);
     free(members->list);
+    free(members->forgotten);
     map_free(&members->by_id);
     gone_free(members);
     free(members);
@@ -50,10 +51,22 @@ struct member_entry *members_add(struct core *core, const struct member *member)
     return m;
 }
 
+static void remember_name(struct members *members, const struct member *member)
+{
+    size_t at = members->forgotten_total++ % FORGOTTEN_MAX;
+    if (members->forgotten_total <= FORGOTTEN_MAX)
+        members->forgotten =
+            base_realloc(members->forgotten, members->forgotten_total * sizeof *members->forgotten);
+    members->forgotten[at].id = member->id;
+    memcpy(members->forgotten[at].name, member->name, sizeof member->name);
+}
+
 void members_forget(struct core *core, struct member_entry *m)
 {
     struct members *members = core->members;
     assert(m->position > 0);
+    if (m->own.storing || m->own.state != TOYSTORE_LEFT) /* else it is a client that has ended */
+        remember_name(members, &m->own);
     map_remove(&members->by_id, slice_of(&m->own.id, sizeof m->own.id));
     list_remove(&m->queued);
     timer_cancel(core, &m->suspicion);
@@ -70,6 +83,18 @@ const struct member *members_find(const struct core *core, node_id id)
 {
     const struct member_entry *m = members_get(core, id);
     return m ? m->member : NULL;
+}
+
+const char *members_name(const struct core *core, node_id id)
+{
+    const struct members *members = core->members;
+    const struct member *member = members_find(core, id);
+    if (member != NULL)
+        return member->name;
+    for (size_t i = 0; i < min_size(members->forgotten_total, FORGOTTEN_MAX); i++)
+        if (members->forgotten[i].id == id)
+            return members->forgotten[i].name;
+    return NULL;
 }
 
 bool members_alive(const struct core *core, node_id id)

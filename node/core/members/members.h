@@ -11,6 +11,9 @@ struct members *members_new(void);
 void members_free(struct members *members);
 
 const struct member *members_find(const struct core *core, node_id id); /* NULL: never heard of */
+/* Returns the name of a member, also of one that this process has lately forgotten because it was
+ * removed or silent. Returns NULL if the name is unknown. */
+const char *members_name(const struct core *core, node_id id);
 bool members_alive(const struct core *core, node_id id); /* alive or suspect; self: true */
 size_t members_count(const struct core *core);           /* members known, self included */
 size_t members_alive_count(const struct core *core);     /* self included */

@@ -9,6 +9,7 @@
 enum {
     CONFIRMATIONS_MAX = 2, /* of a suspicion, by others (Lifeguard) */
     TRIPS_KEPT = 4,
+    FORGOTTEN_MAX = 256,
     GUEST_SIZE = 96
 };
 
@@ -36,6 +37,7 @@ struct member_entry {
     unsigned confirmer_count;
 
     struct timer forget; /* dead clients */
+    uint64_t lost_us;    /* when it last ceased to be alive; 0: not since this process started */
 
     int64_t clock_ahead_us; /* of this node's, as last heard */
     bool clock_heard, clock_told; /* told: that it is far ahead */
@@ -67,6 +69,12 @@ struct members {
     size_t count, capacity;
     struct map by_id;
     node_id doubted; /* to be probed next */
+
+    struct forgotten_member {
+        node_id id;
+        char name[NAME_SIZE_MAX + 1];
+    } *forgotten; /* the last FORGOTTEN_MAX entries that have left the list, as a ring */
+    size_t forgotten_total;
 
     node_id *gone;      /* for ever */
     bool *gone_refused; /* and whether its Hello was refused since this process started */

@@ -13,4 +13,9 @@ void counters_free(struct counters *counters);
  * The reply may wait for a read of the record, but never for a count. */
 void counter_handle(struct core *core, const struct rpc_request *request);
 
+struct arena;
+struct observed_info;
+/* Lists some of the quotas that this node counts, and that have reached a limit. */
+void counters_report_full(struct core *core, struct arena *arena, struct observed_info *observed);
+
 #endif

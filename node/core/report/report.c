@@ -28,8 +28,10 @@
 #include "core/report/workload.h"
 #include "core/state/load.h"
 #include "core/delegate/delegate.h"
+#include "core/quota/counter.h"
 #include "core/report/health.h"
 #include "core/retire/retire.h"
+#include "core/rpc/outdated_clients.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -232,6 +234,24 @@ static void put_collector(const struct reports *reports, struct arena *arena,
     status->collector->open_bytes_kept = min_u64(bytes, INT64_MAX);
 }
 
+static void put_observed(struct core *core, struct arena *arena, struct status_report *status)
+{
+    struct observed_info *observed = status->observed = arena_alloc(arena, sizeof *observed);
+    observed->wall_us = core->wall_us;
+    if (load_mount_point(core) != NULL)
+        observed->mounted_at = known_bytes(slice_str(load_mount_point(core)));
+    for (size_t i = 1; core->config.storing && i < members_count(core); i++) {
+        const struct member_entry *entry = core->members->list[i];
+        bool was_seen = entry->lost_us != 0;
+        uint64_t since_us = was_seen ? entry->lost_us : entry->own.state_since_us;
+        if (entry->own.storing && !state_is_alive(entry->own.state))
+            *REPORT_APPEND(arena, &observed->outages) = (struct outage_info){
+                report_id(arena, entry->own.id), (core->now_us - since_us) / 1000000, was_seen};
+    }
+    counters_report_full(core, arena, observed);
+    outdated_clients_report(core, arena, observed);
+}
+
 static void report_status(struct core *core, struct arena *arena, struct status_report *status)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
@@ -298,6 +318,7 @@ static void report_status(struct core *core, struct arena *arena, struct status_
     lost_data_report(core, status);
     workload_report(core, arena, status);
     put_collector(core->reports, arena, status);
+    put_observed(core, arena, status);
     health_report(core, arena, status);
 }
 

@@ -40,6 +40,7 @@ struct collection {
     struct arena arena;                                         /* of `report` */
     struct cluster_report report;
     size_t encoded_size;
+    uint64_t asked_us; /* on the monotonic clock */
 };
 
 void report_cluster_init(struct pool *collections)
@@ -107,7 +108,10 @@ static void collection_on_status(struct core *core, uint64_t handle, uint64_t me
         struct member_status_info *entry = REPORT_APPEND(arena, &collection->report.reports);
         *entry =
             (struct member_status_info){report_id(arena, member), arena_copy(arena, reply.json)};
-        collection->encoded_size += REPORT_SIZE(member_status_info, entry);
+        struct reply_time_info *time = REPORT_APPEND(arena, &collection->report.timing->replies);
+        *time = (struct reply_time_info){entry->id, core->now_us - collection->asked_us};
+        collection->encoded_size +=
+            REPORT_SIZE(member_status_info, entry) + REPORT_SIZE(reply_time_info, time);
     }
     collection_end_call(core, handle);
 }
@@ -154,6 +158,10 @@ static void collect(struct core *core, uint64_t handle)
     report_members(core, arena, &report->members);
     report_ring(core, arena, &report->ring);
     report->tolerance = arena_alloc(arena, sizeof *report->tolerance);
+    report->timing = arena_alloc(arena, sizeof *report->timing);
+    report->timing->asked_us = core->wall_us;
+    report->timing->cluster_ahead_us = core->clock_off_us;
+    collection->asked_us = core->now_us;
     collection->encoded_size = REPORT_SIZE(cluster_report, report);
 
     struct blob *params = RPC_PARAMS(report_request, {.what = slice_str("status")});

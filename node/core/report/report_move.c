@@ -75,7 +75,8 @@ void report_movements(struct core *core, struct arena *arena, struct status_repo
         if (layout_find(newest, id) && !move_unwanted(core, id))
             continue;
         struct leaver_info *leaver = REPORT_APPEND(arena, &status->leaving);
-        leaver->name = name_of(core, id);
+        const char *name = members_name(core, id);
+        leaver->name = name != NULL ? name : "";
         leaver->id = report_id(arena, id);
         if (gone_is(core, id))
             leaver->removed = known_bool(true);

@@ -23,6 +23,7 @@ enum {
     BACKOFF_MS_MAX = 1000,
     MISMATCH_BACKOFF_MS = 5000,
     USED_LATELY_MS = 60000, /* a peer that was called so lately is connected to again */
+    OUTDATED_CLIENTS_MAX = 16,
     PEERS_MAX = 4 * MEMBERS_MAX,
     RPC_LARGE_SIZE = 32 << 10,  /* a message of this size may carry a chunk, and wait for a disk */
     PEER_BYTES_MAX = 64 << 20,  /* in requests to one peer without an answer, beyond the first */
@@ -124,6 +125,12 @@ struct rpc {
     struct address refused_by; /* port 0: nobody, since it answered or could not be reached */
     char refusal[256];         /* and why */
     uint64_t refused_us;       /* and when, last */
+
+    struct outdated_client {
+        node_id id;
+        uint64_t until_us; /* from then on, the slot is free */
+        char host[HOST_SIZE_MAX + 1];
+    } outdated_clients[OUTDATED_CLIENTS_MAX];
 
     uint64_t p95_us; /* of all peers */
     uint64_t calls, answers, timeouts, served, refused;

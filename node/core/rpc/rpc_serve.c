@@ -3,6 +3,7 @@
  * enters from: core.c; leaves to: the handlers, by the hook `request`. */
 #include "core/members/members.h"
 #include "core/members/protocol.h"
+#include "core/rpc/outdated_clients.h"
 #include "core/rpc/rpc_priv.h"
 #include "rules/access_scope.h"
 #include "wire/methods.h"
@@ -118,6 +119,8 @@ void inbound_frame(struct core *core, struct inbound *inbound, struct blob *byte
         inbound_closed(core, inbound->conn);
         return;
     }
+    if (frame.method == METHOD_HELLO)
+        outdated_clients_on_hello(core, inbound->from.host, frame.params);
     const char *why = "";
     struct rpc_request request = {
         .origin = {.conn = inbound->conn, .id = frame.id, .notify = frame.type == FRAME_NOTIFY},
@@ -183,8 +186,11 @@ uint32_t rpc_guest(const struct core *core, char *ret_name, size_t name_size)
     if (oldest == NULL)
         return core->protocol.speaks;
     const struct member *member = members_find(core, oldest->node);
+    const char *name = members_name(core, oldest->node);
     if (member != NULL)
-        snprintf(ret_name, name_size, "%s", member->name);
+        snprintf(ret_name, name_size, "%s", name);
+    else if (name != NULL) /* a frozen process keeps its connections; its name may be reused */
+        snprintf(ret_name, name_size, "the silent client %s", name);
     else
         snprintf(ret_name, name_size, "toystore at %s:%u", oldest->from.host, oldest->from.port);
     return oldest->speaks;

@@ -58,6 +58,11 @@ void load_set_server(struct core *core, const char *mount_point)
     load->is_server = true;
 }
 
+const char *load_mount_point(const struct core *core)
+{
+    return core->load->mount_point;
+}
+
 static void forget_idle(struct load *load, uint64_t now_us)
 {
     LIST_ITEMS (struct source, source, &load->named, link) {

@@ -48,6 +48,7 @@ struct load_sample load_sample_of_result(const struct core *core, uint64_t began
 /* Declares that this process counts its requests where they enter, so that LOAD_PROGRAM would count
  * them twice. `mount_point` is copied, and is NULL unless the process is a mount. */
 void load_set_server(struct core *core, const char *mount_point);
+const char *load_mount_point(const struct core *core); /* as set above */
 
 struct load_report;
 /* Writes the report "load". */

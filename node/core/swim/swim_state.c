@@ -68,8 +68,10 @@ static void now_gone(struct core *core, struct member_entry *m, enum toystore_me
         core->hooks->session_over(core, &m->own.session, m->own.name,
                                   m->own.clean ? SESSION_CLEAN : SESSION_ENDED);
     gossip_queue(core, m);
-    if (was_alive)
+    if (was_alive) {
+        m->lost_us = core->now_us;
         swim_event(core, TOYSTORE_LEAVE, m);
+    }
 }
 
 void swim_answers(struct core *core, const struct member_entry *m)
