@@ -66,6 +66,10 @@ bool rebalance_line_format(const struct rebalance_info *rebalance, char ret[REBA
     if (rebalance->percent_done.is_known)
         append(ret, "%llu %% done; ", rebalance->percent_done.value);
     append_remainder(ret, rebalance);
+    if (field_or(rebalance->ends_soon, false)) {
+        append(ret, "ends soon");
+        return true;
+    }
     if (!rebalance->seconds_left.is_known) {
         append(ret, "end unknown: %s", field_or(rebalance->unknown_because, ""));
         return true;

@@ -43,7 +43,11 @@ groups:
         expr: max by (job, node) (toystore_cluster_warning{id="witness_full"}) > 0
         for: 5m
         annotations: {summary: "{{ $labels.job }}: the witness {{ $labels.node }} is over 85 % full; once it is full, writes stop if a data node fails"}
-      # The other warnings have alerts of their own, or are about work in progress or a held upgrade.
+      - alert: ToystoreClockWrong
+        expr: max by (job, node) (toystore_cluster_warning{id="clock_wrong"}) > 0
+        for: 10m
+        annotations: {summary: "{{ $labels.job }}: the clock of {{ $labels.node }} differs from the cluster's time; run toystore clock"}
+      # The other warnings have alerts of their own, or are about work in progress, a held upgrade or a quota.
       - alert: ToystoreClusterWarning
         expr: max by (job, id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits|witness_standby|clock_jumped|locked_bucket_moved|member_refused|member_too_old|removal_stuck|role_changed|tolerance_reduced"}) > 0
         for: 30m

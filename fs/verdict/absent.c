@@ -5,6 +5,8 @@
  * member, and only if nothing shows that it still runs. */
 #include "verdict/verdict_priv.h"
 
+#include "base/utc.h"
+
 #include <stdio.h>
 
 enum { COMMAND_SIZE = WARNING_LINE_SIZE };
@@ -82,6 +84,22 @@ static struct judged_member *find_successor(const struct judgement *judgement,
     return best;
 }
 
+/* Returns the only node with the role of `old` that has joined since `old` has failed, or NULL. */
+static const struct judged_member *find_newcomer(const struct judgement *judgement,
+                                                 const struct judged_member *old)
+{
+    const struct judged_member *found = NULL;
+    FOR_ITEMS (member, judgement->members) {
+        if (!has_come_after(judgement, member, old) ||
+            member_is_witness(member) != member_is_witness(old))
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = member;
+    }
+    return found;
+}
+
 /* Formats the command that replaces `old`, with ids because both may have the same name. */
 static void format_replace(const struct judgement *judgement, const struct judged_member *old,
                            const struct judged_member *successor, char ret[COMMAND_SIZE])
@@ -131,9 +149,11 @@ static void warn_of_one(struct judgement *judgement, struct judged_member *old, 
     }
     if (successor != NULL)
         warn_of_new_role(judgement, old, successor);
-    snprintf(command, sizeof command, "toystore --node %s replace %s NEW --force",
+    const struct judged_member *newcomer = old != NULL ? find_newcomer(judgement, old) : NULL;
+    snprintf(command, sizeof command, "toystore --node %s replace %s %s --force",
              collector_word(judgement),
-             old != NULL ? member_word(judgement, old) : quote_shell(name));
+             old != NULL ? member_word(judgement, old) : quote_shell(name),
+             newcomer != NULL ? member_word(judgement, newcomer) : "NEW");
     if (may_lose)
         warning_add(judgement, KIND_member_absent, WARNING_CONDITION, old,
                     "%s does not answer" REMEDY_COLON
@@ -143,9 +163,9 @@ static void warn_of_one(struct judgement *judgement, struct judged_member *old, 
     else
         warning_add(judgement, KIND_member_absent, WARNING_CONDITION, old,
                     "%s does not answer" REMEDY_COLON
-                    "start it again, or if it is lost for good, replace it with a new %s (%s)",
-                    quote_name(name), old != NULL && member_is_witness(old) ? "witness" : "node",
-                    command);
+                    "start it again, or if it is lost for good, replace it with %s new %s (%s)",
+                    quote_name(name), newcomer != NULL ? "the" : "a",
+                    old != NULL && member_is_witness(old) ? "witness" : "node", command);
 }
 
 /* The absent nodes that nothing shows to be running. */
@@ -172,11 +192,23 @@ static void warn_of_lost(struct judgement *judgement, const struct lost_nodes *l
         warn_of_one(judgement, lost->last, lost->names.items[0]);
 }
 
+/* Returns the name of a removed member, or its id if no member remembers the name. */
+static const char *name_removed(const struct judgement *judgement, const char *id)
+{
+    FOR_ANSWERED (member, judgement)
+        FOR_ITEMS (leaver, member->status->leaving)
+            if (field_is(leaver->id, id) && leaver->name[0] != '\0')
+                return leaver->name;
+    return id;
+}
+
 static void warn_of_removed(struct judgement *judgement)
 {
     char names[NAMES_SIZE];
     struct text_list removed = list_absent_names(judgement, true);
     size_t count = removed.count;
+    FOR_ITEMS (name, removed)
+        *name = name_removed(judgement, *name);
     format_names(removed, names);
     if (count > 0)
         warning_add(judgement, KIND_member_absent, WARNING_CONDITION, NULL,
@@ -220,6 +252,42 @@ static bool is_decommissioned(const struct judgement *judgement, const struct ju
         is_reported |= member->status->former_members.is_known;
     }
     return is_reported && !node->is_in_ring;
+}
+
+/* The node that has seen the absent one last knows best. If none has seen it, the one that has
+ * missed it for longest does. */
+static bool is_better_outage(const struct outage_info *one, const struct outage_info *other)
+{
+    if (one->was_seen != other->was_seen)
+        return one->was_seen;
+    return one->was_seen ? one->down_s < other->down_s : one->down_s > other->down_s;
+}
+
+struct down_info *describe_outage(const struct judgement *judgement,
+                                  const struct judged_member *node)
+{
+    const struct outage_info *best = NULL;
+    char time[UTC_TEXT_SIZE], age[AGE_TEXT_SIZE];
+    FOR_ANSWERED (member, judgement) {
+        if (member->status->observed == NULL)
+            continue;
+        FOR_ITEMS (outage, member->status->observed->outages)
+            if (field_is(outage->node_id, node->id) &&
+                (best == NULL || is_better_outage(outage, best)))
+                best = outage;
+    }
+    if (best == NULL || node->status != NULL || !node->is_placed)
+        return NULL;
+    uint64_t now_s = judgement->evidence->cluster->now_s, down_s = min_u64(best->down_s, now_s);
+    utc_text((now_s - down_s) * 1000000, true, time);
+    format_age((int64_t)down_s, age);
+    struct down_info *down = arena_alloc(judgement->arena, sizeof *down);
+    *down = (struct down_info){
+        .since_s = (int64_t)(now_s - down_s),
+        .exact = best->was_seen,
+        .text = arena_format(judgement->arena, "%s has been down since %s%s, %s",
+                             quote_name(node->name), best->was_seen ? "" : "before ", time, age)};
+    return down;
 }
 
 void judge_absent_nodes(struct judgement *judgement)

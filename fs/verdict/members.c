@@ -255,9 +255,13 @@ void describe_members(struct judgement *judgement)
             .address =
                 member_info_address(entry, arena_alloc(judgement->arena, MEMBER_ADDRESS_SIZE)),
             .role = entry->role,
-            .health = describe_health(member)};
+            .health = describe_health(member),
+            .clock_offset_ms = member->clock_offset_ms,
+            .down = describe_outage(judgement, member)};
         if (member->status == NULL)
             continue;
+        if (member->status->observed != NULL)
+            info->mount_point = member->status->observed->mounted_at;
         info->version = known_text(member->status->version);
         info->disk_bytes = member->status->disk_bytes;
         info->disk_free_bytes = member->status->disk_free_bytes;

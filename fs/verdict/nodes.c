@@ -14,10 +14,34 @@ enum { SEEN_KEY_SIZE = 100 };
 
 /* ---- health warnings ---- */
 
-static enum warning_effect effect_of(const struct trouble_info *trouble)
+static bool reports_of_itself(const struct judged_member *member, const char *what_prefix)
+{
+    FOR_ITEMS (own, member->status->troubles)
+        if (strncmp(own->what, what_prefix, strlen(what_prefix)) == 0 &&
+            field_is(own->member, member->id))
+            return true;
+    return false;
+}
+
+/* Returns true for a warning about a lack of space that its node, which has just measured its
+ * disks, does not confirm. The warning then awaits gossip, or the next attempt to fetch chunks. */
+static bool has_space_again(const struct trouble_info *trouble, const struct judged_member *node)
+{
+    if (node == NULL || node->status == NULL || !node->status->troubles.is_known)
+        return false;
+    if (field_is(trouble->what, "chunks_no_space"))
+        return !reports_of_itself(node, "disk_");
+    return (field_is(trouble->what, "disk_full") || field_is(trouble->what, "witness_full")) &&
+           !reports_of_itself(node, trouble->what);
+}
+
+static enum warning_effect effect_of(const struct trouble_info *trouble,
+                                     const struct judged_member *subject)
 {
     if (field_or(trouble->advisory, false))
         return WARNING_ADVISORY;
+    if (has_space_again(trouble, subject))
+        return WARNING_ENDS;
     if (trouble->holds)
         return WARNING_HOLDS;
     return trouble->ends ? WARNING_ENDS : WARNING_PLAIN;
@@ -99,7 +123,7 @@ static void add_troubles(struct judgement *judgement, const struct judged_member
         remedy_make_safe(judgement, subject, what, &line);
         if (subject != NULL)
             subject->is_marked = true;
-        warning_add_reported(judgement, what, effect_of(trouble), &line);
+        warning_add_reported(judgement, what, effect_of(trouble, subject), &line);
     }
 }
 

@@ -9,6 +9,8 @@
 
 enum { RATE_MIN_MS = 1000, RATE_MIN_SHARE = 200, PERCENT_MAX = 99 };
 
+enum { FEW_RECORDS = 1000, FEW_BYTES = 16 << 20 }; /* are copied before a rate is measured */
+
 static const double number_max = 1e18; /* fits an int64_t */
 
 static bool is_working(const struct status_report *status)
@@ -186,6 +188,19 @@ static bool find_unknown_node(const struct judgement *judgement, char ret[STALL_
     return false;
 }
 
+static bool stores_little(const struct judgement *judgement)
+{
+    FOR_ANSWERED (member, judgement) {
+        if (member->status->keys > FEW_RECORDS ||
+            field_or(member->status->partitions_uncounted, 0) != 0)
+            return false;
+        FOR_ITEMS (disk, member->status->storage.disks)
+            if (disk->chunk_bytes > FEW_BYTES)
+                return false;
+    }
+    return true;
+}
+
 /* Rounds up, so that a remainder or a rate never shows as 0. */
 static struct optional_u64 number_if(bool is_known, double value)
 {
@@ -203,7 +218,8 @@ void judge_rebalance(struct judgement *judgement)
     struct estimate estimate = make_estimate(judgement);
     bool is_known = !find_unknown_node(judgement, reason);
     bool is_stuck = stall_describe(judgement, reason);
-    if (reason[0] == '\0' && estimate.seconds_left < 0)
+    bool lacks_rate = reason[0] == '\0' && estimate.seconds_left < 0;
+    if (lacks_rate)
         snprintf(reason, sizeof reason, "a part of the work has no measured rate yet");
     int percent = estimate.done < 1 ? (int)(estimate.done * 100) : PERCENT_MAX;
     judgement->report.rebalance = arena_alloc(judgement->arena, sizeof(struct rebalance_info));
@@ -218,5 +234,6 @@ void judge_rebalance(struct judgement *judgement)
         .seconds_left = number_if(reason[0] == '\0', estimate.seconds_left),
         .unknown_because = {.value = string_of_bytes(judgement->arena, reason),
                             .is_known = reason[0] != '\0'},
-        .advancing = {.value = !is_stuck, .is_known = is_stuck || is_known}};
+        .advancing = {.value = !is_stuck, .is_known = is_stuck || is_known},
+        .ends_soon = {.value = true, .is_known = lacks_rate && stores_little(judgement)}};
 }

@@ -17,7 +17,8 @@ static const char *const keys[RECORD_COUNT] = {[RECORD_LOSSES] = KEY_LOSSES,
                                                [RECORD_INTERVALS] = KEY_JOB_INTERVALS,
                                                [RECORD_CLOCK] = KEY_TRUSTED_CLOCK,
                                                [RECORD_DISPLACED_BUCKETS] = KEY_DISPLACED_BUCKETS,
-                                               [RECORD_TRASH] = KEY_TRASH_LIST};
+                                               [RECORD_TRASH] = KEY_TRASH_LIST,
+                                               [RECORD_QUOTAS] = KEY_QUOTAS};
 
 static bool submit(struct verdict_record *record, enum toystore_request_type type,
                    toystore_done_fn *done)

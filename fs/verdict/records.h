@@ -14,6 +14,7 @@ enum record_name {
     RECORD_CLOCK,
     RECORD_DISPLACED_BUCKETS,
     RECORD_TRASH,
+    RECORD_QUOTAS,
     RECORD_COUNT
 };
 

@@ -133,6 +133,32 @@ bool member_refuses(const struct judgement *judgement, const struct judged_membe
     return false;
 }
 
+/* A client that the cluster has left behind cannot report its refusal, so the nodes do. `seen` has
+ * the ids of those with a warning. A node that has restarted since does not know the name. */
+static void warn_of_outdated_clients(struct judgement *judgement, bool has_name,
+                                     struct text_list *seen)
+{
+    FOR_ANSWERED (node, judgement) {
+        if (node->status->observed == NULL)
+            continue;
+        FOR_ITEMS (client, node->status->observed->outdated_clients) {
+            char who[NAMES_SIZE] = "a mount or program";
+            if (client->client_name.is_known != has_name || list_has_text(*seen, client->client_id))
+                continue;
+            if (has_name)
+                snprintf(who, sizeof who, "the client %s", quote_name(client->client_name.value));
+            names_insert(judgement->arena, seen, client->client_id);
+            warning_add(judgement, KIND_member_refused, WARNING_ADVISORY,
+                        member_by_id(judgement, client->client_id),
+                        "%s at %s runs a release that is too old for this cluster, and is "
+                        "refused" REMEDY
+                        "upgrade toystore there, then unmount and mount again, or restart the "
+                        "program. Its writes that were not published are lost",
+                        who, client->client_host);
+        }
+    }
+}
+
 void judge_admissions(struct judgement *judgement)
 {
     struct text_list seen = {0};
@@ -147,4 +173,6 @@ void judge_admissions(struct judgement *judgement)
                         "this ends once it has started and joined; if it lasts, its log says why",
                         quote_name(member->name));
     }
+    warn_of_outdated_clients(judgement, true, &seen);
+    warn_of_outdated_clients(judgement, false, &seen);
 }

@@ -45,7 +45,8 @@ static void add_silent(struct upgrade *upgrade, const char *name, bool is_storin
 {
     add_blocker(upgrade, name, BLOCKER_SILENT,
                 is_storing ? "follow the advice of toystore status"
-                           : "check the mount; a dead one is forgotten after a minute");
+                           : "check the mount; a dead one is forgotten after a minute, but a "
+                             "frozen one must be resumed or ended");
 }
 
 /* Adds the obstacles that only a node knows: its connected commands, and former members with
@@ -57,7 +58,10 @@ static void add_reported_blockers(struct upgrade *upgrade, const struct judgemen
         const char *name = blocker->name;
         const struct judged_member *member = member_by_name(judgement, name);
         /* A member's own report is more recent, and list_blockers() uses that. */
-        if (blocker_is_older(blocker) && (member == NULL || member->status == NULL))
+        if (blocker_is_older(blocker) && member == NULL)
+            add_blocker(upgrade, name, "runs an older release",
+                        "upgrade toystore there, and end or hand over that process");
+        else if (blocker_is_older(blocker) && member->status == NULL)
             add_older(upgrade, name);
         else if (field_is(blocker->why, BLOCKER_SILENT))
             add_silent(upgrade, name, member == NULL || member->is_storing);

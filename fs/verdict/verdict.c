@@ -64,7 +64,9 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_rebalance(&judgement);
     judge_jobs(&judgement);
     judge_clock(&judgement);
+    judge_clock_offsets(&judgement);
     judge_buckets(&judgement);
+    judge_quotas(&judgement);
     judge_trash(&judgement);
     if (evidence->records->items[RECORD_LOSSES].state == RECORD_UNKNOWN &&
         ret->conditions.count == 0)

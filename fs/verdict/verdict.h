@@ -59,6 +59,23 @@ struct backup_info verdict_backup(struct arena *arena, const struct verdict_reco
 struct mirror_info_list verdict_mirrors(struct arena *arena, const struct verdict_records *records,
                                         int64_t now_s);
 
+/* The wall clock of a member that has answered, compared with the cluster's time. */
+struct member_clock {
+    const struct member_info *member; /* in the report */
+    int64_t offset_ms;                /* negative if the clock is behind */
+    int64_t error_ms;                 /* of that measurement, at most */
+    bool is_wrong;
+};
+struct member_clock_list {
+    struct member_clock *items;
+    size_t count;
+};
+/* Returns the clocks in the order of the members' names. The list belongs to `arena`. */
+struct member_clock_list verdict_clocks(struct arena *arena, const struct cluster_report *cluster);
+enum { CLOCK_OFFSET_TEXT_SIZE = 60 };
+/* Formats an offset as "3 h 5 min ahead" or "0.2 s behind", and returns `ret`. */
+const char *verdict_format_offset(int64_t offset_ms, char ret[CLOCK_OFFSET_TEXT_SIZE]);
+
 /* Returns true if, according to the report "members", too few nodes run to admit a new one. */
 bool verdict_ring_lacks_majority(const struct member_info_list *members);
 /* Returns true if the node is fetching chunks, and is not just waiting for a dead node or space. */

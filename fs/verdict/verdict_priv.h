@@ -36,7 +36,8 @@ struct judged_member {
     bool is_in_ring; /* it is in the newest layout */
     bool is_placed;  /* it is in a live layout */
     bool has_warning, has_advisory, has_work_warning;
-    bool is_marked; /* for the next warning_add_for_marked() */
+    struct optional_i64 clock_offset_ms; /* see judge_clock_offsets() */
+    bool is_marked;                      /* for the next warning_add_for_marked() */
 };
 
 struct judgement {
@@ -122,6 +123,9 @@ void describe_members(struct judgement *judgement); /* sets "members" */
 /* ---- absent.c and refusals.c, the first steps of judge_members() ---- */
 
 void judge_absent_nodes(struct judgement *judgement);
+/* Returns since when a storage node is down, or NULL if it is not, or that is unknown. */
+struct down_info *describe_outage(const struct judgement *judgement,
+                                  const struct judged_member *node);
 /* Warns about members that are refused, refuse the others, or are not ready. */
 void judge_admissions(struct judgement *judgement);
 /* Returns true if the member has not answered, but a process at its address refuses Hellos. */
@@ -204,6 +208,8 @@ void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-u
 void judge_tolerance(struct judgement *judgement);
 void judge_upgrade_hold(struct judgement *judgement);
 void judge_clock(struct judgement *judgement);
+void judge_clock_offsets(struct judgement *judgement); /* also sets each `clock_offset_ms` */
+void judge_quotas(struct judgement *judgement);
 void judge_buckets(struct judgement *judgement);
 void judge_trash(struct judgement *judgement); /* also sets "trash" */
 /* summary.c: the survey of the fault tolerance; all its fields are unknown if there is none */

@@ -739,6 +739,39 @@ static void a_former_node_with_a_bad_disk_is_to_be_stopped(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_lack_of_space_that_the_node_does_not_confirm_may_end(void **state)
+{
+    (void)state;
+    json_t *full = json_pack("[{s:s, s:s, s:b, s:s}]", "what", "disk_full", "member", "n2", "holds",
+                             1, "text", "the disk of n2 is full; delete files");
+    json_object_set_new(report_of("n1"), "troubles", full);
+    json_object_set(report_of("n2"), "troubles", full);
+    judge();
+    assert_false(verdict.may_recover);
+    json_object_set_new(report_of("n2"), "troubles", json_array());
+    expect("warning disk_full");
+    assert_true(verdict.may_recover);
+
+    json_object_set_new(json_array_get(full, 0), "what", json_string("chunks_no_space"));
+    json_object_set(report_of("n2"), "troubles", full);
+    json_object_del(report_of("n1"), "troubles");
+    expect("warning chunks_no_space");
+    assert_true(verdict.may_recover);
+    json_array_append_new(
+        full, json_pack("{s:s, s:s, s:b}", "what", "disk_filling", "member", "n2", "advisory", 1));
+    judge();
+    assert_false(verdict.may_recover);
+}
+
+static void the_clock_of_an_older_member_is_known_from_gossip(void **state)
+{
+    (void)state;
+    json_t *mount = json_array_get(json_object_get(cluster, "members"), 3);
+    json_object_set_new(mount, "clock_ahead_ms", json_integer(-90000));
+    expect("advisory clock_wrong");
+    assert_true(is_said("the clock of m (m) is 90.0 s behind"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -757,6 +790,8 @@ int main(void)
         TEST(a_suggested_command_names_the_node_as_one_word),
         TEST(the_interval_decides_when_a_backup_is_overdue),
         TEST(a_loss_is_no_advisory),
+        TEST(a_lack_of_space_that_the_node_does_not_confirm_may_end),
+        TEST(the_clock_of_an_older_member_is_known_from_gossip),
         TEST(a_node_that_has_left_does_not_count),
         TEST(a_decommissioned_node_need_not_answer),
         TEST(a_backup_becomes_overdue_and_its_failure_expires),

@@ -1,6 +1,7 @@
-/* toystore clock: shows the trusted time of object locks and lifecycle rules (vfs/trusted_clock.h),
- * or confirms that the clocks are right. */
+/* toystore clock: shows the trusted time of object locks and lifecycle rules (vfs/trusted_clock.h)
+ * and the offsets of the members' clocks, or confirms that the clocks are right. */
 #include "cli/cli.h"
+#include "cli/columns.h"
 #include "client/change_log.h"
 
 #include "base/clock.h"
@@ -8,9 +9,12 @@
 #include "fs/core/store/internal_record.h"
 #include "vfs/trusted_clock.h"
 #include "fs/core/store/report_decode.h"
+#include "verdict/verdict.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -101,6 +105,80 @@ static int confirm(struct clock_command *command)
     return change_log_end(cli->client.remote, &command->logged, status);
 }
 
+/* ---- the members' clocks ---- */
+
+static const struct member_clock *find_clock(struct member_clock_list clocks,
+                                             const struct member_info *member)
+{
+    FOR_ITEMS (clock, clocks)
+        if (clock->member == member)
+            return clock;
+    return NULL;
+}
+
+/* Prints the value of "members". A member that does not answer has no offset. */
+static void print_offsets_json(const struct cluster_report *cluster,
+                               struct member_clock_list clocks)
+{
+    json_t *rows = json_array();
+    FOR_ITEMS (member, cluster->members) {
+        const struct member_clock *clock = find_clock(clocks, member);
+        json_array_append_new(
+            rows, json_pack("{s:s, s:s, s:o, s:o}", "name", member->name, "id", member->id,
+                            "offset_ms", clock ? json_integer(clock->offset_ms) : json_null(),
+                            "wrong", clock ? json_boolean(clock->is_wrong) : json_null()));
+    }
+    char *text = json_dumps(rows, 0);
+    fputs(quote_json(text), stdout);
+    free(text);
+    json_decref(rows);
+}
+
+static void print_row(const char *name, size_t width, const char *offset, const char *remark)
+{
+    columns_print(name, width + 2);
+    printf("%s%s\n", offset, remark);
+}
+
+/* While all clocks are right, a pipe gets only the lines that it has always had. */
+static void print_offsets(const struct cluster_report *cluster, struct member_clock_list clocks)
+{
+    char offset[CLOCK_OFFSET_TEXT_SIZE];
+    size_t width = strlen("member");
+    bool is_wanted = isatty(STDOUT_FILENO);
+    FOR_ITEMS (clock, clocks)
+        is_wanted |= clock->is_wrong;
+    if (!is_wanted)
+        return;
+    FOR_ITEMS (member, cluster->members)
+        width = max_size(width, columns_width(quote_name(member->name)));
+    putchar('\n');
+    print_row("member", width, "clock, against the cluster's time", "");
+    FOR_ITEMS (clock, clocks)
+        print_row(quote_name(clock->member->name), width,
+                  verdict_format_offset(clock->offset_ms, offset),
+                  clock->is_wrong ? " (wrong)" : "");
+    FOR_ITEMS (member, cluster->members)
+        if (find_clock(clocks, member) == NULL && !field_is(member->state, "left"))
+            print_row(quote_name(member->name), width, "unknown", " (does not answer)");
+}
+
+/* An older node has no report "cluster". The offsets are then unknown. */
+static void print_members(const struct cli *cli)
+{
+    struct cluster_report *cluster =
+        REMOTE_FETCH(cluster_report, cli->client.remote, "cluster", "1000");
+    if (cluster != NULL && cli->json)
+        print_offsets_json(cluster, verdict_clocks(report_arena(cluster), cluster));
+    else if (cluster != NULL)
+        print_offsets(cluster, verdict_clocks(report_arena(cluster), cluster));
+    else if (cli->json)
+        fputs("null", stdout);
+    else if (isatty(STDOUT_FILENO))
+        puts("the members' clocks are unknown; see toystore status");
+    report_free(cluster);
+}
+
 static void print(const struct clock_command *command)
 {
     char trusted[UTC_TEXT_SIZE], own[UTC_TEXT_SIZE];
@@ -110,15 +188,19 @@ static void print(const struct clock_command *command)
     format_time(trusted_ns, trusted);
     format_time(now_ns, own);
     if (command->cli->json && command->is_started)
-        printf("{\"in_use\": true, \"trusted_s\": %lld, \"clock_s\": %lld}\n",
+        printf("{\"in_use\": true, \"trusted_s\": %lld, \"clock_s\": %lld, \"members\": ",
                (long long)(trusted_ns / NS_PER_S), (long long)(now_ns / NS_PER_S));
     else if (command->cli->json)
-        printf("{\"in_use\": false, \"trusted_s\": null, \"clock_s\": %lld}\n",
+        printf("{\"in_use\": false, \"trusted_s\": null, \"clock_s\": %lld, \"members\": ",
                (long long)(now_ns / NS_PER_S));
     else if (command->is_started)
         printf("trusted time  %s\nthis machine  %s\n", trusted, own);
     else
-        puts("not in use: no bucket has had object lock or lifecycle rules");
+        printf("%snot in use: no bucket has had object lock or lifecycle rules\n",
+               isatty(STDOUT_FILENO) ? "the trusted time is " : "");
+    print_members(command->cli);
+    if (command->cli->json)
+        puts("}");
 }
 
 int run_clock(struct cli *cli)

@@ -6,6 +6,7 @@
 #include "cli/cmd/members.h"
 #include "cli/render.h"
 #include "cli/cmd/repair.h"
+#include "cli/cmd/status.h"
 #include "wire/messages.h"
 #include "fs/core/store/report_decode.h"
 
@@ -30,6 +31,17 @@ static enum toystore_status status_of_stat(const char *report)
     return field_or(found, true) ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
 }
 
+/* Returns false if `text` is no status report. */
+static bool print_status(const char *text)
+{
+    struct status_report *status = REPORT_DECODE(status_report, slice_str(text));
+    bool is_valid = status != NULL;
+    if (is_valid)
+        status_render(status);
+    report_free(status);
+    return is_valid;
+}
+
 static int print_report(struct cli *cli, const char *what, const char *argument)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
@@ -38,6 +50,8 @@ static int print_report(struct cli *cli, const char *what, const char *argument)
     bool answered = alive && status == TOYSTORE_OK;
     bool is_printed = answered && strcmp(what, "members") == 0 &&
                       members_print(cli->client.remote, text, cli->json);
+    if (answered && !cli->json && strcmp(what, "collect") == 0)
+        is_printed = print_status(text);
     if (answered && !is_printed && (cli->json || !render(text)))
         puts(quote_json(text));
     if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {

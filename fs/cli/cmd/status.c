@@ -1,5 +1,7 @@
 /* status: `toystore status` prints the cluster's verdict and the report of one node, at once, after
  * a rebalance, or when the cluster is healthy. */
+#include "cli/cmd/status.h"
+
 #include "base/output.h"
 #include "cli/cli.h"
 #include "cli/json_names.h"
@@ -16,6 +18,18 @@
 #include <stdio.h>
 
 enum { POLL_MS = 250, LAST_ASK_MS = 2000 };
+/* A warning outlasts its cause until the next measurement, retry or gossip, and the space of a
+ * deleted file returns after some seconds. So --wait gives every warning this long to end. */
+enum { GRACE_MS = 15000 };
+
+void status_render(struct status_report *status)
+{
+    json_t *report = report_source(status);
+    json_object_del(report, FIELD_KEY(status_report, transfer));  /* see print_progress() */
+    json_object_del(report, FIELD_KEY(status_report, collector)); /* see print_ages() */
+    json_object_del(report, FIELD_KEY(status_report, observed));
+    render_value(report);
+}
 
 /* The table of warnings keeps its released columns, whose text includes the remedy. */
 static void print_report(const struct health *health)
@@ -24,9 +38,7 @@ static void print_report(const struct health *health)
     const json_t *troubles = json_object_get(report, FIELD_KEY(status_report, troubles));
     for (size_t i = 0; i < json_array_size(troubles); i++)
         json_object_del(json_array_get(troubles, i), FIELD_KEY(trouble_info, remedy));
-    json_object_del(report, FIELD_KEY(status_report, transfer));  /* see print_progress() */
-    json_object_del(report, FIELD_KEY(status_report, collector)); /* see print_ages() */
-    render_value(report);
+    status_render(health->status);
 }
 
 /* Adds the quotas that do not hold yet to the report's JSON, or else prints a line for each. */
@@ -93,9 +105,18 @@ static void print_progress(const struct health *health, const struct cli *cli)
         puts(quote_text(line));
 }
 
-static void print_tolerance(const struct tolerance_info *tolerance)
+static void print_outages(const struct verdict_report *verdict)
 {
-    if (!tolerance->replicated.is_known)
+    FOR_ITEMS (member, verdict->members)
+        if (member->down != NULL)
+            client_say("%s", member->down->text);
+}
+
+/* The summary on a terminal has the same number, unless coded data has another one. */
+static void print_tolerance(const struct tolerance_info *tolerance, const struct cli *cli)
+{
+    bool has_summary = !cli->json && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO);
+    if (!tolerance->replicated.is_known || (has_summary && !tolerance->coded.is_known))
         return;
     fprintf(stderr, "toystore: replicated data can lose %llu more node%s",
             tolerance->replicated.value, tolerance->replicated.value == 1 ? "" : "s");
@@ -125,6 +146,15 @@ static bool reconnect(struct cli *cli, uint64_t end_ms)
     return true;
 }
 
+/* Returns true if waiting may still make the cluster healthy. `*grace_end_ms` is 0 at first. */
+static bool is_worth_waiting(const struct verdict *verdict, uint64_t *grace_end_ms)
+{
+    if (verdict->may_recover || *grace_end_ms == 0)
+        *grace_end_ms = monotonic_ms() + GRACE_MS;
+    return verdict->may_recover ||
+           (verdict->report != NULL && !verdict->healthy && monotonic_ms() < *grace_end_ms);
+}
+
 /* On a terminal, a rebalance is followed to its end below the status, and the summary is then
  * repeated. With --wait, the status comes after the progress. That option also waits for routine
  * work, and fails if some is left, because scripts take its success as leave to stop a node. */
@@ -132,6 +162,7 @@ int run_status(struct cli *cli)
 {
     const struct change_options *options = &cli->change;
     uint64_t end_ms = monotonic_ms() + (options->wait ? remote_left_ms() : 0);
+    uint64_t grace_end_ms = 0;
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     bool follows = watch.terminal && !cli->json && !options->wait && !options->no_wait;
     bool is_printed = false;
@@ -142,7 +173,8 @@ int run_status(struct cli *cli)
         health_ask(cli->client.remote, &health);
         if (health.status == NULL && reconnect(cli, end_ms))
             continue;
-        bool waits = options->wait && health.verdict.may_recover && monotonic_ms() < end_ms;
+        bool waits = options->wait && is_worth_waiting(&health.verdict, &grace_end_ms) &&
+                     monotonic_ms() < end_ms;
         if (!waits && !(follows && health.verdict.moves))
             break;
         if (follows && !is_printed && health.verdict.report != NULL) {
@@ -174,8 +206,9 @@ int run_status(struct cli *cli)
     output_flush();
     health_print_warnings(&health, ALL_WARNINGS);
     bool is_healthy = health.verdict.healthy;
+    print_outages(health.verdict.report);
     if (!is_healthy)
-        print_tolerance(&health.verdict.report->tolerance);
+        print_tolerance(&health.verdict.report->tolerance, cli);
     bool is_unfinished = options->wait && health.verdict.has_routine_work;
     if (is_unfinished)
         fputs("toystore: the time of --wait is up, and that work continues\n", stderr);

@@ -25,6 +25,21 @@ function warning_item(warning) {
     return element;
 }
 
+/* No node counts the bytes of small files, which are in its database. So the note has the usage of
+ * the file systems too. */
+function stored_fact(members) {
+    const nodes = members.filter((member) => member.storing && member.in_ring !== false);
+    const measured = nodes.filter((node) => node.disks);
+    const sum = (items, value) => items.reduce((total, one) => total + value(one), 0);
+    if (measured.length === 0)
+        return fact("Stored", UNKNOWN, "");
+    const chunks = sum(measured, (node) => sum(node.disks, (disk) => disk.chunk_bytes));
+    const total = sum(measured, (node) => node.disk_bytes), free = sum(measured, (node) => node.disk_free_bytes);
+    const where = measured.length < nodes.length ? "on the nodes that answer" : "on all nodes";
+    return fact("Stored", size(chunks), `in large files ${where}, with copies and snapshots; ` +
+                                        `their disks have ${size(total - free)} of ${size(total)} in use`);
+}
+
 function show_overview(report) {
     const {can_stop, can_fail, replicated, coded} = report.tolerance;
     const classes = `replicated: ${known(replicated, count)}, erasure-coded: ${known(coded, count)}`;
@@ -36,6 +51,7 @@ function show_overview(report) {
          fact("Nodes that can be lost", known(can_fail, count),
               coded === undefined ? "without losing data" : `without losing data (${classes})`),
          fact("Copies", known(report.copies, count), ""),
+         stored_fact(report.members),
          fact("Full", known(report.percent_full, percent), "where writes would stop first"));
 }
 
@@ -91,9 +107,10 @@ const WITNESS_ROLES = {witness: "witness: stores no large files", standby: "witn
 function node_card(member) {
     const state = member.state === "alive" ? member.health : member.state;
     const role = member.role in WITNESS_ROLES ? [item(note(WITNESS_ROLES[member.role]))] : [];
+    const down = member.down ? [item(`Down since ${member.down.exact ? "" : "before "}${date(member.down.since_s)}`)] : [];
     return html("div", {class: "node"},
                 line(html("h3", {}, called(member)), state_word(state === "left" ? "stopped" : state)),
-                html("ul", {}, ...role, ...disk_items(member)));
+                html("ul", {}, ...role, ...down, ...disk_items(member)));
 }
 
 /* ---- snapshots, backups and mirrors ---- */
@@ -129,7 +146,10 @@ function mirror_items(mirrors) {
     return mirrors.length === 0 ? [item("No mirror is set up")] : mirrors.map(mirror_item);
 }
 
+let mount_points = new Map(); /* id of a mount -> its directory, for the table of members */
+
 function show_cluster(report) {
+    mount_points = new Map(report.members.map((member) => [member.id, member.mount_point]));
     document.getElementById("warnings-section").hidden = report.warnings.length === 0;
     show("warnings", ...report.warnings.map(warning_item));
     show_overview(report);

@@ -133,6 +133,8 @@ function member_row(member, place, status) {
     }
     const address = `${member.host}:${member.rpc_port}`;
     name.append(called(member), html("small", {}, address === member.name ? "" : address));
+    if (mount_points.get(member.id))
+        name.append(html("small", {}, `mounted at ${mount_points.get(member.id)}`));
     return html("tr", {}, name, state_cell(member, status), html("td", {}, member.zone || "-"),
                 html("td", {class: "number"}, place ? count(place.owns) : "-"));
 }

@@ -1,5 +1,5 @@
 # The verdict about a cluster of real cores.
-foreach name : ['advice', 'rebalance_progress', 'remedies', 'routine']
+foreach name : ['advice', 'clock_offsets', 'rebalance_progress', 'remedies', 'routine']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: [scenario_lib, verdict_lib],
                        dependencies: [cmocka, jansson, rocksdb, threads])

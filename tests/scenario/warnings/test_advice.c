@@ -59,6 +59,47 @@ static void a_later_member_with_the_name_is_the_successor(void **state)
     assert_replace_suggested("member_absent", lost, cluster_id(add_node()));
 }
 
+static void the_only_newcomer_is_suggested(void **state)
+{
+    (void)state;
+    judged_start(3, 0);
+    cluster_run_ms(DEAD_MS);
+    lose_node(2);
+    warning_raised("member_absent", " replace n2 NEW --force");
+    add_node();
+    warning_raised("member_absent", " replace n2 n3 --force");
+    add_node();
+    warning_raised("member_absent", " replace n2 NEW --force");
+}
+
+static void assert_down_since(uint64_t since_us, bool is_exact)
+{
+    judge();
+    const struct down_info *down = verdict.report->members.items[2].down;
+    assert_non_null(down);
+    assert_null(verdict.report->members.items[1].down);
+    int64_t now_s = (int64_t)(core_cluster_us(cluster_core(0)) / 1000000);
+    uint64_t age_s = (cluster_now_us() - since_us) / 1000000;
+    assert_in_range(now_s - down->since_s, age_s - DEAD_MS / 1000, age_s + 1);
+    assert_int_equal(down->exact, is_exact);
+}
+
+static void the_start_of_an_outage_outlasts_a_restart(void **state)
+{
+    (void)state;
+    judged_start(3, 0);
+    uint64_t since_us = cluster_now_us();
+    lose_node(2);
+    for (unsigned node = 0; node < 2; node++) {
+        cluster_run_ms(10 * DEAD_MS);
+        assert_down_since(since_us, true);
+        cluster_kill(node);
+        judged_restart(node);
+    }
+    cluster_run_ms(DEAD_MS);
+    assert_down_since(cluster_now_us() - 11 * DEAD_MS * UINT64_C(1000), false);
+}
+
 static void a_witness_returns_as_a_data_node(void **state)
 {
     (void)state;
@@ -96,6 +137,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(an_earlier_member_with_the_name_is_no_successor),
         TEST(a_later_member_with_the_name_is_the_successor),
+        TEST(the_only_newcomer_is_suggested),
+        TEST(the_start_of_an_outage_outlasts_a_restart),
         TEST(a_witness_returns_as_a_data_node),
         TEST(a_data_node_returns_as_a_witness),
         TEST(a_node_that_has_just_failed_can_be_forced_out),

@@ -200,17 +200,19 @@ class Administrator:
                 self.remove_if_lost(asked, advice, command, old)
 
     def remove_if_lost(self, asked: Machine, advice: Advice, command: list[str], old: Machine) -> None:
+        """Advice that begins with a restart only offers the newest node. Other advice claims to know the successor."""
         verb, *members = operands(command)
+        is_offer = verb == "replace" and (members[1] == "NEW" or advice.remedy.startswith("start it again"))
         if not old.is_lost:
-            if old.is_on and verb == "replace" and members[1] != "NEW":
+            if old.is_on and verb == "replace" and not is_offer:
                 raise Failure(f"{old} is running, and this advice of {asked} would force it out: {advice}")
             return
         new = self.replacement_for(old)
-        if verb == "replace" and members[1] != "NEW":
+        if verb == "replace" and not is_offer:
             if only_machine_meant(self.cluster, asked, members[1], advice) not in (new, None):
                 raise Failure(f"{new} has taken the place of {old}, but {asked} suggests: {advice}")
         if new.node_id:
-            self.paste(asked, [new.node_id if word == "NEW" else word for word in command])
+            self.paste(asked, [new.node_id if is_offer and word == members[1] else word for word in command])
 
     def replace_failed_drive(self, asked: Machine, advice: Advice) -> None:
         """A node without a working data directory keeps running until `status` says to stop it."""

@@ -27,6 +27,7 @@ def warning(alert, name):
 # Each kind of warning is in one of these four lists.
 WARNING_ALERTS = {
     "SingleCopy": ["single_copy", "one_data_node"],
+    "ClockWrong": ["clock_wrong"],
     "StillFetching": ["still_fetching"],
     "WorkUnfinished": ["rebalance", "catching_up", "fetching_chunks", "member_not_ready"],
     "ClusterWarning": ["backup_failing", "client_unknown", "clock_jumped", "clock_unknown", "jobs_unknown",
@@ -38,7 +39,7 @@ WARNING_ALERTS = {
 ALERTS_ON_OTHER_METRICS = {"backup_overdue": "BackupOld", "hints_pending": "WritesMissed",
                            "member_absent": "MemberAbsent", "mirror_overdue": "MirrorOld"}
 WORK_IN_PROGRESS = ["conversion_running", "leases_expiring"]  # these end by themselves
-INTENDED = ["upgrade_held"]  # the administrator has asked for these
+INTENDED = ["quota_used_up", "upgrade_held"]  # the administrator has asked for these
 
 RISING = "0+5"
 CASES = [

@@ -58,6 +58,7 @@ def check_healthy_cluster():
     shows("#health", "3 of 3 nodes")
     shows("#overview div", "Nodes that can fail 1")
     shows("#overview div", "Nodes that can be lost 1")
+    shows("#overview div", "Stored", "MiB", "in large files on all nodes")
     assert len(texts(".node")) == 3 and browser.evaluate("document.querySelectorAll('.arc.pale').length") == 3
     shows(".node", IMAGE, f"{work}/d1 ok metadata and chunks")
     shows(".node", SCRIPT, f"{work}/d2 ok metadata", f"{work}/hdd ok chunks", " MiB")
@@ -85,6 +86,9 @@ def check_reports_that_cannot_be_trusted():
     shows("#overview", "Nodes that can fail unknown", "Nodes that can be lost unknown", "Full unknown")
     replace_report("return Response.json({...report, tolerance: {can_stop: 0, can_fail: 1}})")
     shows("#overview", "Nodes that can fail 0", "Nodes that can be lost 1")
+    replace_report("return Response.json({...report, members: report.members.map((one) => "
+                   "({...one, mount_point: '/mnt/<b id=evil>'}))})")
+    shows("#members tr", "mounted at /mnt/<b id=evil>")
     replace_report("return Response.json({...report, mirrors: [report.mirrors[0], report.mirrors[0]]})")
     shows("#mirrors li", "Mirror docs-")  # only the full names can tell two mirrors of one directory apart
     # The computer sleeps for an hour, and its next request hangs.
@@ -165,7 +169,7 @@ def check_dead_disk_of_another_node():
 def check_dead_nodes():
     os.kill(pid_of[2], signal.SIGKILL)
     browser.wait("the dead node", lambda: SCRIPT + " dead" in texts(".node > .line") and texts("#members td.bad") == ["dead"])
-    shows(".node", SCRIPT, "Disks unknown")
+    shows(".node", SCRIPT, "Down since 20", "Disks unknown")
     shows("#warnings li.bad", SCRIPT)
     shows("#overview div", "Nodes that can fail 0")
     has_no_markup_from_names()

@@ -32,7 +32,7 @@ done
 echo "the witness, while the ring has no majority without it"
 destroy 3
 start_member 5
-await_status 1 "n3 does not answer.*replace n3 NEW --force"
+await_status 1 "n3 does not answer.*replace n3 n5 --force"
 toystore --node "$(host 1):3001" replace n3 n5 >"$work/unforced" 2>&1 &
 unforced=$!
 wait_for 60 grep -q "to admit n5.*with --force" "$work/unforced" || fail "replace says: $(cat "$work/unforced")"
@@ -85,7 +85,7 @@ echo "undelete passes over the lost version"
 start_node 8 "${options[@]}" --seed "$(host 6)"
 await_status 6 "witness on standby"
 await_status 6 "lacks chunks"
-await_status 6 "replace n4 NEW --force --accept-loss"
+await_status 6 "replace n4 n8 --force --accept-loss"
 ts 6 replace n4 n8 --force --accept-loss >"$work/said" 2>&1 || fail "replace n4 n8: $(cat "$work/said")"
 ts 6 snapshot damaged >/dev/null || fail "snapshot"
 rm -r "$work/reader/tree"
