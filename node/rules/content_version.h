@@ -7,6 +7,7 @@
 #ifndef TOYSTORE_RULES_CONTENT_VERSION_H
 #define TOYSTORE_RULES_CONTENT_VERSION_H
 
+#include <sys/stat.h>
 #include <toystore/toystore.h>
 
 enum {
@@ -15,8 +16,11 @@ enum {
     CONTENT_VERSION_MASK = (1 << 19) - 1
 };
 
+/* A directory has none, and uses these bits as flags. */
 static inline uint32_t content_version_of(const struct toystore_attributes *attributes)
 {
+    if (S_ISDIR(attributes->mode))
+        return 0;
     return attributes->flags >> CONTENT_VERSION_SHIFT & CONTENT_VERSION_MASK;
 }
 
