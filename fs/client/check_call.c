@@ -10,6 +10,7 @@
 
 enum { POLL_MIN_MS = 10, POLL_MAX_MS = 200, BAR_WIDTH = 30 };
 enum { RECONNECT_PAUSE_MS = 1000, RECONNECT_MAX_MS = 600000 };
+enum { VAIN_RESTARTS_MAX = 3 }; /* in a row, so that a check that kills its node ends */
 
 struct call {
     struct remote *remote;
@@ -18,6 +19,12 @@ struct call {
     struct check_progress_reply reply; /* its slices are valid only in the callback */
     bool is_resumable;                 /* the node accepts polls on another connection */
     struct stall age;                  /* of the call */
+    struct continue_check_request start; /* once it has been answered, with the first id */
+    bool has_checkpoints;                /* the node continues a check that it has lost */
+    uint64_t continued_s;                /* see check_continued_reply */
+    uint64_t farthest;                   /* pass and permille at which a check was lost */
+    unsigned vain_restarts;
+    enum toystore_status refusal; /* of the last request */
     bool answered, failed;
 };
 
@@ -59,6 +66,9 @@ static bool take_result(struct check_report *report, const struct check_progress
 static bool decode_reply(struct call *call, struct slice bytes)
 {
     struct check_reply old;
+    struct check_continued_reply longest;
+    call->has_checkpoints = check_continued_reply_decode(bytes, &longest);
+    call->continued_s = call->has_checkpoints ? longest.continued_s : 0;
     call->is_resumable = check_progress_reply_decode(bytes, &call->reply);
     if (call->is_resumable || !check_reply_decode(bytes, &old))
         return call->is_resumable;
@@ -77,6 +87,7 @@ static void call_on_reply(struct pending *pending, const struct frame *frame)
 {
     struct call *call = pending->done_arg;
     call->answered = true;
+    call->refusal = frame->failed ? frame->error_status : TOYSTORE_OK;
     if (frame->failed && frame->error_status == TOYSTORE_NO_METHOD)
         fail(call, slice_str("the node runs an older toystore; upgrade all members"));
     else if (frame->failed && frame->error_message.size > 0)
@@ -88,16 +99,21 @@ static void call_on_reply(struct pending *pending, const struct frame *frame)
         fail(call, slice_str("the node's reply is malformed"));
 }
 
-/* Sends one check request, and waits for its reply. Returns false if the connection is lost. */
+/* Sends one check request, or with NULL call->start, and waits for its reply. Returns false if the
+ * connection is lost. */
 static bool ask_once(struct call *call, const struct check_request *request)
 {
     struct buf params = {0};
-    check_request_encode(&params, request);
+    if (request != NULL)
+        check_request_encode(&params, request);
+    else
+        continue_check_request_encode(&params, &call->start);
     struct pending *pending = remote_send(call->remote, METHOD_CHECK, buf_slice(&params));
     buf_free(&params);
     pending->answered = call_on_reply;
     pending->done_arg = call;
     call->answered = false;
+    call->refusal = TOYSTORE_OK;
     return remote_run(call->remote, &call->answered) || call->answered;
 }
 
@@ -131,7 +147,29 @@ static void ask(struct call *call, const struct check_request *request)
         waiting_sleep(RECONNECT_PAUSE_MS);
     }
     call->failed = true;
+    call->refusal = TOYSTORE_OK;
     check_report_lost(call->report, call->remote);
+}
+
+/* Starts the check again at a node that has lost it, which continues from its checkpoint. */
+static void restart(struct call *call)
+{
+    uint64_t reached = (uint64_t)call->reply.pass << 32 | call->reply.permille;
+    uint64_t patience_ms = min_u64(stall_ms(&call->age, 1), RECONNECT_MAX_MS);
+    struct stall outage = {0};
+    call->vain_restarts = reached > call->farthest ? 0 : call->vain_restarts + 1;
+    call->farthest = max_u64(call->farthest, reached);
+    if (call->vain_restarts >= VAIN_RESTARTS_MAX)
+        return;
+    do {
+        if (call->refusal == TOYSTORE_BUSY)
+            waiting_sleep(POLL_MAX_MS);
+        check_report_free(call->report);
+        *call->report = (struct check_report){0};
+        call->failed = false;
+        ask(call, NULL);
+    } while (call->refusal == TOYSTORE_BUSY &&
+             stall_ms(&outage, 1) < max_u64(patience_ms, WAITING_BLOCKED_MS));
 }
 
 static void draw(const struct check_progress_reply *reply)
@@ -157,16 +195,26 @@ static bool pause_unless_stalled(struct call *call, struct stall *stall, unsigne
 }
 
 struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
-                          struct check_report *ret)
+                          bool continues, struct check_report *ret)
 {
-    struct call call = {.remote = remote, .report = ret};
+    struct call call = {.remote = remote,
+                        .report = ret,
+                        .start = {.action = CHECK_START,
+                                  .path = slice_str(path),
+                                  .prefix = slice_str(prefix),
+                                  .continues = continues}};
     bool is_terminal = isatty(STDERR_FILENO) == 1, has_drawn = false;
+    bool may_announce = continues;
     struct stall stall = {0};
     *ret = (struct check_report){0};
     waiting_for("the check of the files");
-    ask(&call, &(struct check_request){
-                   .action = CHECK_START, .path = slice_str(path), .prefix = slice_str(prefix)});
+    ask(&call, NULL);
+    call.start.id = call.reply.id;
     for (uint64_t ms = POLL_MIN_MS; !call.failed; ms = min_u64(2 * ms, POLL_MAX_MS)) {
+        if (may_announce && call.continued_s > 0)
+            fprintf(stderr, "%stoystore: continuing the interrupted check that began %llu s ago\n",
+                    has_drawn ? "\r" : "", (unsigned long long)call.continued_s);
+        may_announce = may_announce && call.continued_s == 0;
         if (is_terminal)
             draw(&call.reply);
         has_drawn = is_terminal;
@@ -177,6 +225,8 @@ struct remote *check_call(struct remote *remote, const char *path, const char *p
         uint32_t first = (uint32_t)(ret->finding_count + ret->grace.files);
         ask(&call,
             &(struct check_request){.action = CHECK_POLL, .id = call.reply.id, .first = first});
+        if (call.refusal == TOYSTORE_NOT_FOUND && call.has_checkpoints)
+            restart(&call);
     }
     waiting_end();
     if (has_drawn)

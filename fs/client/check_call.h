@@ -19,10 +19,11 @@ struct check_report {
 };
 
 /* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.
- * Draws a progress bar on a terminal. The caller frees *ret.
- * Returns NULL, or if `remote` was lost meanwhile, a new connection, which the caller closes. */
+ * With `continues`, it goes on with the work of an interrupted command, and says so on standard
+ * error. Draws a progress bar on a terminal. The caller frees *ret. Returns NULL, or if `remote`
+ * was lost meanwhile, a new connection, which the caller closes. */
 struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
-                          struct check_report *ret);
+                          bool continues, struct check_report *ret);
 /* Sets the report's `problem` to the loss of this connection, with its cause and remedy. */
 void check_report_lost(struct check_report *report, const struct remote *remote);
 void check_report_free(struct check_report *report);

@@ -11,6 +11,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'census.c',
   'change_log.c',
   'check_call.c',
+  'round_call.c',
   'chunk_origins.c',
   'class_snapshots.c',
   'classes.c',

@@ -3,6 +3,7 @@
 #include "base/scratch.h"
 
 #include "base/hash.h"
+#include "base/image.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@ enum { PAGE_SIZE_MIN = 64, PAGES_PER_BUFFER = 128, CACHE_BUFFERS = 4, EXTENT_PAG
 
 struct page {
     struct list link;
-    uint64_t number;
+    uint64_t number, seed;
     bool is_dirty;
     uint8_t bytes[]; /* the payload, and then its checksum */
 };
@@ -30,6 +31,7 @@ void scratch_free(struct scratch *scratch)
 {
     map_free_with_values(&scratch->pages);
     buf_free(&scratch->free_extents);
+    buf_free(&scratch->held_extents);
     *scratch = (struct scratch){0};
 }
 
@@ -55,7 +57,7 @@ static size_t payload_size(const struct scratch *scratch)
 
 static uint64_t page_checksum(const struct scratch *scratch, const struct page *page)
 {
-    return hash64_seeded(slice_of(page->bytes, payload_size(scratch)), page->number);
+    return hash64_seeded(slice_of(page->bytes, payload_size(scratch)), page->seed);
 }
 
 static struct page *page_remove(struct scratch *scratch, uint64_t number)
@@ -66,16 +68,22 @@ static struct page *page_remove(struct scratch *scratch, uint64_t number)
     return page;
 }
 
+static int page_store(struct scratch *scratch, struct page *page)
+{
+    uint64_t checksum = page_checksum(scratch, page);
+    memcpy(page->bytes + payload_size(scratch), &checksum, sizeof checksum);
+    int error = scratch->file->write_at(scratch->file, page->number * scratch->page_size,
+                                        page->bytes, scratch->page_size);
+    page->is_dirty = error != 0;
+    return error;
+}
+
 static struct page *page_evict(struct scratch *scratch)
 {
     struct page *page =
         page_remove(scratch, container_of(scratch->by_age.next, struct page, link)->number);
-    if (page->is_dirty) {
-        uint64_t checksum = page_checksum(scratch, page);
-        memcpy(page->bytes + payload_size(scratch), &checksum, sizeof checksum);
-        scratch->error = scratch->file->write_at(scratch->file, page->number * scratch->page_size,
-                                                 page->bytes, scratch->page_size);
-    }
+    if (page->is_dirty)
+        scratch->error = page_store(scratch, page);
     return page;
 }
 
@@ -107,6 +115,7 @@ static struct page *page_get(struct scratch *scratch, const struct scratch_array
                    ? base_alloc(sizeof *page + scratch->page_size)
                    : page_evict(scratch);
         page->number = number;
+        page->seed = hash64_seeded(slice_of(&number, sizeof number), array->seed);
         page->is_dirty = false;
         if (scratch->error == 0 && index * payload_size(scratch) < array->size)
             page_load(scratch, page);
@@ -130,6 +139,8 @@ static void add_extent(struct scratch *scratch, struct scratch_array *array)
 {
     struct buf *unused = &scratch->free_extents;
     uint32_t extent;
+    if (array->extents.size == 0)
+        array->seed = ++scratch->seed;
     if (unused->size > 0) {
         unused->size -= sizeof extent;
         memcpy(&extent, unused->blob->data + unused->size, sizeof extent);
@@ -169,6 +180,7 @@ void scratch_write(struct scratch *scratch, const struct scratch_array *array, u
                    const void *data, size_t size)
 {
     assert(scratch->error != 0 || at + size <= array->size);
+    assert(array->saved == 0);
     for (size_t done = 0; done < size;)
         done += write_to_page(scratch, array, at + done, (const uint8_t *)data + done, size - done);
 }
@@ -206,7 +218,9 @@ static void discard_extents(struct scratch *scratch, struct scratch_array *array
                sizeof extent);
         for (uint64_t i = 0; i < EXTENT_PAGES; i++)
             free(page_remove(scratch, (uint64_t)extent * EXTENT_PAGES + i));
-        buf_append(&scratch->free_extents, &extent, sizeof extent);
+        bool is_saved = array->discarded < array->saved;
+        buf_append(is_saved ? &scratch->held_extents : &scratch->free_extents, &extent,
+                   sizeof extent);
     }
 }
 
@@ -220,4 +234,41 @@ void scratch_array_free(struct scratch *scratch, struct scratch_array *array)
     discard_extents(scratch, array, array->extents.size / sizeof(uint32_t));
     buf_free(&array->extents);
     *array = (struct scratch_array){0};
+}
+
+/* ---- checkpoints ---- */
+
+void scratch_image(struct image *image, struct scratch *scratch)
+{
+    IMAGE_VALUE(image, scratch->extent_count);
+    image_buf(image, &scratch->free_extents);
+    image_buf(image, &scratch->held_extents);
+}
+
+void scratch_array_image(struct image *image, struct scratch_array *array)
+{
+    image_buf(image, &array->extents);
+    IMAGE_VALUE(image, array->discarded);
+    IMAGE_VALUE(image, array->seed);
+    IMAGE_VALUE(image, array->size);
+    array->saved = array->extents.size / sizeof(uint32_t);
+}
+
+int scratch_flush(struct scratch *scratch)
+{
+    int error = scratch->error;
+    LIST_EACH(link, &scratch->by_age)
+    {
+        struct page *page = container_of(link, struct page, link);
+        if (error == 0 && page->is_dirty)
+            error = page_store(scratch, page);
+    }
+    return error;
+}
+
+void scratch_on_checkpoint(struct scratch *scratch)
+{
+    struct slice held = buf_slice(&scratch->held_extents);
+    buf_append(&scratch->free_extents, held.data, held.size);
+    buf_free(&scratch->held_extents);
 }

@@ -2,6 +2,7 @@
 #include "base/sorter.h"
 
 #include "base/byte_order.h"
+#include "base/image.h"
 
 #include <stdlib.h>
 
@@ -64,6 +65,25 @@ void sorter_clear(struct sorter *sorter)
     buf_free(&sorter->records);
     buf_free(&sorter->run_end);
     sorter_init(sorter, sorter->scratch);
+}
+
+void sorter_image(struct image *image, struct sorter *sorter)
+{
+    IMAGE_VALUE(image, sorter->state);
+    image_buf(image, &sorter->records);
+    IMAGE_VALUE(image, sorter->next);
+    IMAGE_VALUE(image, sorter->last);
+    IMAGE_VALUE(image, sorter->is_unsorted);
+    image_buf(image, &sorter->run_end);
+    image_count(image, &sorter->run_count);
+    if (image_loads(image))
+        sorter->runs = base_alloc((sorter->run_count + 1) * sizeof *sorter->runs);
+    for (size_t i = 0; i < sorter->run_count; i++) {
+        scratch_array_image(image, &sorter->runs[i].bytes);
+        IMAGE_VALUE(image, sorter->runs[i].at);
+        image_buf(image, &sorter->runs[i].head);
+        IMAGE_VALUE(image, sorter->runs[i].rank);
+    }
 }
 
 /* ---- the buffer ---- */

@@ -57,6 +57,9 @@ bool sorter_next(struct sorter *sorter, struct sorter_record *ret);
 bool sorter_needs_io(const struct sorter *sorter);
 void sorter_do_io(struct sorter *sorter);
 
+/* Saves the sorter in a checkpoint of its scratch space, or loads an empty one from it. */
+void sorter_image(struct image *image, struct sorter *sorter);
+
 /* Copies the first `size` bytes of a value, and returns the rest. */
 static inline struct slice sorter_value_take(struct slice value, void *ret, size_t size)
 {

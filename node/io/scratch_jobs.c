@@ -3,6 +3,7 @@
 
 #include "core/state/scratch_job.h"
 #include "io/driver_priv.h"
+#include "io/lasting_file.h"
 #include "io/temporary_file.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@ struct job_file {
     struct driver *driver;
     uint64_t id;
     struct temporary_file temporary;
+    struct lasting_disk_file lasting; /* if the id is that of one */
     enum { FILE_IDLE, FILE_IN_JOB, FILE_CLOSING } state;
     struct job job;
     struct scratch_job *core_job;
@@ -49,7 +51,8 @@ static void file_close(struct job_file *file)
 static void job_run(struct job *job)
 {
     struct job_file *file = container_of(job, struct job_file, job);
-    file->core_job->run(file->core_job, &file->temporary.file);
+    bool lasts = file->id >= LASTING_FILE_FIRST;
+    file->core_job->run(file->core_job, lasts ? &file->lasting.base.file : &file->temporary.file);
 }
 
 static void job_on_done(struct job *job)
@@ -95,6 +98,9 @@ static struct job_file *file_get(struct driver *driver, uint64_t id)
     file->driver = driver;
     file->id = id;
     temporary_file_init(&file->temporary, driver->ledger.data);
+    if (id >= LASTING_FILE_FIRST)
+        lasting_file_init(&file->lasting, &file->temporary, (unsigned)(id - LASTING_FILE_FIRST),
+                          driver->ledger.data != NULL);
     list_push_back(&jobs->files, &file->link);
     uv_timer_start(&jobs->progress_timer, progress_on_timer, PROGRESS_MS, PROGRESS_MS);
     return file;
@@ -120,11 +126,13 @@ void scratch_jobs_act(struct driver *driver, const struct action *action)
 
 uint64_t scratch_jobs_disk_bytes(const struct driver *driver)
 {
-    uint64_t bytes = 0;
-    if (driver->scratch.lane == NULL || driver->ledger.data == NULL)
+    if (driver->ledger.data == NULL)
         return 0;
+    uint64_t bytes = lasting_files_bytes(driver->ledger.data);
+    if (driver->scratch.lane == NULL)
+        return bytes;
     LIST_EACH(link, &driver->scratch.files)
-    bytes += file_of(link)->temporary.size;
+    bytes += file_of(link)->id < LASTING_FILE_FIRST ? file_of(link)->temporary.size : 0;
     return bytes;
 }
 

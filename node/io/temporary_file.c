@@ -13,6 +13,10 @@ enum { MEASURE_BYTES = 1 << 20, RESERVE_BYTES = 64 << 20, RESERVE_SHARE = 16 };
 static int create(struct temporary_file *file)
 {
     char path[PATH_MAX];
+    if (file->path != NULL) {
+        file->fd = open(file->path, O_CREAT | O_NOFOLLOW | O_RDWR | O_CLOEXEC, 0600);
+        return file->fd >= 0 ? 0 : -errno;
+    }
     file->fd = open(file->directory, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
     if (file->fd >= 0 || (errno != EOPNOTSUPP && errno != EISDIR))
         return file->fd >= 0 ? 0 : -errno;
@@ -40,8 +44,9 @@ static int check_free_space(struct temporary_file *file)
 static int file_read(struct scratch_file *base, uint64_t offset, void *data, size_t size)
 {
     struct temporary_file *file = container_of(base, struct temporary_file, file);
-    if (file->is_cancelled)
-        return -ECANCELED;
+    int error = file->is_cancelled ? -ECANCELED : file->fd < 0 ? create(file) : 0;
+    if (error != 0)
+        return error;
     for (size_t done = 0; done < size;) {
         ssize_t got = pread(file->fd, (uint8_t *)data + done, size - done, (off_t)(offset + done));
         if (got == 0 || (got < 0 && errno != EINTR))

@@ -12,6 +12,7 @@
 struct temporary_file {
     struct scratch_file file;
     char *directory;
+    const char *path;   /* borrowed. If set, the file is opened there, and outlives the process */
     int fd;             /* -1: not created */
     uint64_t reserve;   /* twice as many bytes stay free; 0: a default for the file system's size */
     uint64_t unchecked; /* bytes that may be written before free space is measured again */

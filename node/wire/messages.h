@@ -50,6 +50,13 @@ enum check_action {
     CHECK_REFRESH /* read the result of the last check, which has changed */
 };
 
+/* lasting_round_request.action */
+enum round_action {
+    ROUND_JOIN,  /* continue the open round, or else open one */
+    ROUND_ANEW,  /* open a new round */
+    ROUND_CLOSE, /* its command has reported the result */
+};
+
 /* check_finding.kind */
 enum check_kind {
     CHECK_LOST,        /* no node has a part of the file */

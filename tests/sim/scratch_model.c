@@ -10,15 +10,17 @@
 enum { FILE_SIZE_MAX = 256 << 20 };
 
 struct model_file {
-    struct scratch_file file;
+    struct lasting_file lasting;
     struct scratch_model *model;
+    uint64_t id;
+    struct buf checkpoint;
     uint8_t *bytes;
     size_t size;
 };
 
 static int file_read(struct scratch_file *base, uint64_t offset, void *data, size_t size)
 {
-    struct model_file *file = container_of(base, struct model_file, file);
+    struct model_file *file = container_of(base, struct model_file, lasting.file);
     assert(offset + size <= file->size);
     if (++file->model->transfers == file->model->failing_transfer)
         return -ENOSPC;
@@ -28,7 +30,7 @@ static int file_read(struct scratch_file *base, uint64_t offset, void *data, siz
 
 static int file_write(struct scratch_file *base, uint64_t offset, const void *data, size_t size)
 {
-    struct model_file *file = container_of(base, struct model_file, file);
+    struct model_file *file = container_of(base, struct model_file, lasting.file);
     if (++file->model->transfers == file->model->failing_transfer || offset + size > FILE_SIZE_MAX)
         return -ENOSPC;
     if (file->bytes == NULL)
@@ -42,11 +44,38 @@ static int file_write(struct scratch_file *base, uint64_t offset, const void *da
     return 0;
 }
 
-static void file_free(struct model_file *file)
+static int file_save(struct lasting_file *base, struct slice checkpoint)
 {
+    struct model_file *file = container_of(base, struct model_file, lasting);
+    if (file->model->fails_saves)
+        return -ENOSPC;
+    file->checkpoint.size = 0;
+    buf_append(&file->checkpoint, checkpoint.data, checkpoint.size);
+    return 0;
+}
+
+static int file_load(struct lasting_file *base, struct buf *out)
+{
+    struct slice checkpoint =
+        buf_slice(&container_of(base, struct model_file, lasting)->checkpoint);
+    buf_append(out, checkpoint.data, checkpoint.size);
+    return checkpoint.size > 0 ? 0 : -ENOENT;
+}
+
+static void file_discard(struct lasting_file *base)
+{
+    struct model_file *file = container_of(base, struct model_file, lasting);
     if (file->bytes != NULL)
         munmap(file->bytes, FILE_SIZE_MAX);
     file->model->size -= file->size;
+    file->bytes = NULL;
+    file->size = 0;
+    buf_free(&file->checkpoint);
+}
+
+static void file_free(struct model_file *file)
+{
+    file_discard(&file->lasting);
     free(file);
 }
 
@@ -56,21 +85,38 @@ bool scratch_model_act(struct scratch_model *model, const struct action *action)
     struct model_file *file = map_get(&model->files, id);
     if (action->scratch_job == NULL) {
         assert(file != NULL);
-        file_free(map_remove(&model->files, id));
+        if (file->id < LASTING_FILE_FIRST)
+            file_free(map_remove(&model->files, id));
         return false;
     }
     if (file == NULL) {
         file = base_alloc(sizeof *file);
-        *file = (struct model_file){.file = {file_read, file_write, "/data"}, .model = model};
+        *file = (struct model_file){
+            .lasting = {{file_read, file_write, "/data"}, file_save, file_load, file_discard},
+            .model = model,
+            .id = action->conn};
         map_put(&model->files, id, file);
     }
-    action->scratch_job->run(action->scratch_job, &file->file);
+    action->scratch_job->run(action->scratch_job, &file->lasting.file);
     return true;
 }
 
 void scratch_model_free(struct scratch_model *model)
 {
-    MAP_EACH(entry, &model->files)
-    file_free(entry->value);
+    struct map kept = {0};
+    MAP_VALUES (struct model_file, file, &model->files) {
+        if (model->keeps_lasting_files && file->id >= LASTING_FILE_FIRST)
+            map_put(&kept, slice_of(&file->id, sizeof file->id), file);
+        else
+            file_free(file);
+    }
     map_free(&model->files);
+    model->files = kept;
+}
+
+struct buf *scratch_model_checkpoint(struct scratch_model *model, unsigned number)
+{
+    uint64_t id = LASTING_FILE_FIRST + number;
+    struct model_file *file = map_get(&model->files, slice_of(&id, sizeof id));
+    return file != NULL && file->checkpoint.size > 0 ? &file->checkpoint : NULL;
 }

@@ -233,7 +233,7 @@ static void use_connection(struct cli *cli, const struct remote *original, struc
 static void check_again(struct cli *cli, const struct remote *original, struct check_report *report)
 {
     check_report_free(report);
-    use_connection(cli, original, check_call(cli->client.remote, "", "", report));
+    use_connection(cli, original, check_call(cli->client.remote, "", "", false, report));
 }
 
 int run_check(struct cli *cli)
@@ -248,7 +248,7 @@ int run_check(struct cli *cli)
     }
     struct remote *original = cli->client.remote;
     const char *prefix = directory.prefix != NULL ? directory.prefix : "";
-    use_connection(cli, original, check_call(cli->client.remote, path, prefix, &report));
+    use_connection(cli, original, check_call(cli->client.remote, path, prefix, true, &report));
     lookup_free(&directory);
     size_t leftovers = check_versions(cli, path, VERSIONS_CHECK, &report).leftovers;
     use_connection(cli, original, original);
@@ -321,11 +321,13 @@ int check_after_repair(struct cli *cli, bool retries)
 {
     struct remote *original = cli->client.remote;
     struct check_report report = {0};
-    check_again(cli, original, &report);
+    use_connection(cli, original, check_call(cli->client.remote, "", "", true, &report));
     if (retries)
         retry_unanswered(cli, original, &report);
     while (repair_listed(cli, original, &report))
         continue;
+    if (report.summary.problem.size == 0)
+        repair_close(cli->client.remote);
     use_connection(cli, original, original);
     print_findings(stderr, "toystore: ", &report);
     print_problem(&report.summary);

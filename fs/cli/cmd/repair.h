@@ -10,5 +10,7 @@ enum { REPAIR_RETURN_S = 10 };
 /* Finds the members by `remote`, whose address is `node`. Returns an exit status: 0 all is compared
  * and read, 1 something could not be, 3 no answer. */
 int repair_run(struct remote *remote, const char *node, bool json);
+/* Tells the storage nodes that the repair has been reported, so that the next one starts anew. */
+void repair_close(struct remote *remote);
 
 #endif

@@ -4,8 +4,10 @@
 #include "base/clock.h"
 #include "cli/cmd/repair.h"
 #include "cli/watch.h"
+#include "client/round_call.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { MEMBERS_MAX = 1024 };
 
@@ -99,4 +101,26 @@ bool repair_find_sites(struct round *round, const char *node)
     health_free(&health);
     report_free(members);
     return round->sites != NULL;
+}
+
+/* If a node misses this, the next repair says that it continues there. */
+void repair_close(struct remote *remote)
+{
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
+    if (members == NULL)
+        return;
+    FOR_ITEMS (member, *members) {
+        char address[MEMBER_ADDRESS_SIZE], error[ERROR_SIZE], *text = NULL;
+        enum toystore_status status;
+        if (!member->storing || field_is(member->state, "left") || field_is(member->state, "dead"))
+            continue;
+        member_info_address(member, address);
+        struct remote *node = remote_open(address, error, sizeof error);
+        if (node == NULL)
+            continue;
+        round_call(node, ROUND_CLOSE, &status, &text);
+        free(text);
+        remote_close(node);
+    }
+    report_free(members);
 }

@@ -25,6 +25,7 @@ struct site {
     struct text_list troubles; /* lines that say what could not be repaired */
     struct arena arena;        /* of those lines */
     enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
+    bool has_begun; /* a further ROUND_BEGIN joins no earlier round */
     bool done;
 };
 

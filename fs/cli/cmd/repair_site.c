@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "cli/watch.h"
+#include "client/round_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +26,10 @@ static bool site_try(struct site *site, enum round_step step, char why[ERROR_SIZ
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *told = NULL;
-    bool alive = remote_round(site->remote, step, &status, &told);
+    enum round_action action = site->has_begun ? ROUND_ANEW : ROUND_JOIN;
+    bool alive = step == ROUND_BEGIN ? round_call(site->remote, action, &status, &told)
+                                     : remote_round(site->remote, step, &status, &told);
+    site->has_begun = true;
     struct repair_report *progress =
         alive && status == TOYSTORE_OK ? REPORT_DECODE(repair_report, slice_str(told)) : NULL;
     if (progress != NULL) {
@@ -64,6 +68,9 @@ void repair_site_begin(struct round *round, struct site *site)
     repair_site_ask(round, site, ROUND_BEGIN);
     if (site->progress == NULL)
         return;
+    if (site->progress->continued_seconds.is_known)
+        fprintf(stderr, "toystore: %s continues the interrupted repair that began %llu s ago\n",
+                site->progress->name, field_or(site->progress->continued_seconds, 0));
     site->read_before = site->progress->read;
     site->corrupt_before = site->progress->damaged;
     site->repaired_before = site->progress->mended;

@@ -20,6 +20,15 @@ void writers_handle(struct core *core, const struct rpc_request *request);
  * unless check_result() is called for it once a minute; a long check waits up to ten. */
 uint64_t check_begin(struct core *core, struct slice path, struct slice prefix);
 
+struct check_options {
+    bool is_automatic;
+    bool continues;         /* from the checkpoint of an interrupted check, if that still counts */
+    uint64_t earlier_token; /* of the first check that the same command has lost, or 0 */
+};
+/* Like check_begin(), but the check stores checkpoints, unless another of its kind is running. */
+uint64_t check_begin_lasting(struct core *core, struct slice path, struct slice prefix,
+                             struct check_options options);
+
 struct check_result {
     struct check_summary summary;
     const struct check_finding *findings; /* by kind and path; not all if `truncated` */
@@ -27,7 +36,10 @@ struct check_result {
 };
 /* Returns the result, borrowed until check_end(), or NULL while the check is running. */
 const struct check_result *check_result(struct core *core, uint64_t id);
+/* Ends a check, and keeps its checkpoint for the next one. */
 void check_end(struct core *core, uint64_t id);
+/* Ends a check whose result has been reported. If it was complete, the next one starts anew. */
+void check_end_reported(struct core *core, uint64_t id);
 
 /* The stored result of the last check of the whole store, as this node has last read it. */
 struct last_check {

@@ -14,6 +14,7 @@
 #include "core/state/state.h"
 #include "rules/annex.h"
 #include "rules/history_settings.h"
+#include "rules/interruption.h"
 #include "rules/key.h"
 #include "rules/old_versions.h"
 #include "wire/file_names.h"
@@ -201,7 +202,8 @@ void references_sort(struct check *check);
 
 /* ---- names.c ---- */
 
-void check_names_begin(struct check *check);
+/* Opens the stream of check->name_range, behind the key `after` unless that is empty. */
+void check_names_begin(struct check *check, struct slice after);
 /* Reads directory entries until it has to wait. Returns true once all have been read. */
 bool check_names_continue(struct core *core, struct check *check);
 
@@ -293,6 +295,7 @@ struct checked_file {
     bool may_use_any_chunk; /* a record or page is unreadable, or the file is new or open */
 };
 
+/* Opens the streams, behind check->last_file unless that is zero. */
 void check_files_begin(struct check *check);
 /* Checks files until it has to wait. Returns true once all have been checked. */
 bool check_files_continue(struct core *core, struct check *check);
@@ -430,6 +433,92 @@ void check_start_job(struct core *core, struct check *check, void (*work)(struct
 bool check_sorters_ready(struct core *core, struct check *check);
 void check_delete_file(struct core *core, struct check *check);
 
+/* ---- checkpoint.c, checkpoint_slots.c ---- */
+
+/* Each kind of check has one lasting file. */
+enum checkpoint_slot { SLOT_AUTOMATIC, SLOT_WHOLE, SLOT_DIRECTORY, SLOTS, SLOT_NONE = SLOTS };
+
+enum pass_half { HALF_NAMES, HALF_FILES };
+
+/* What decides whether a check may continue from a checkpoint. */
+struct checkpoint_head {
+    uint64_t format; /* see checkpoint.c */
+    uint64_t scope;  /* a hash of the node, the path and the prefix */
+    uint64_t token;
+    struct job_times times;
+    uint32_t layout_oldest, layout_newest;
+    uint64_t removed;
+    /* When the check began: */
+    uint64_t damage;     /* see writers_damage_reply; DAMAGE_UNKNOWN */
+    struct op_id losses; /* the version of the record of losses */
+    bool awaited_merge;  /* see check_awaits_merge() */
+};
+#define DAMAGE_UNKNOWN UINT64_MAX
+
+struct checkpoint {
+    enum checkpoint_slot slot;
+    struct check_options options;
+    enum {
+        FILE_UNCLAIMED, /* an ended check may still be using it */
+        FILE_FOREIGN,   /* it has what an earlier check has left */
+        FILE_OWN,
+        FILE_DISCARDED
+    } file;
+    struct checkpoint_head head;            /* of this check */
+    struct buf image;                       /* that has been loaded, or is being saved */
+    uint64_t earlier_work_us, earlier_keys; /* of the check that it continues */
+    int save_error;
+    uint64_t keys, saved_keys; /* taken from the streams: by now, and by the last checkpoint */
+    enum pass_half saved_half;
+    unsigned saves; /* by this process */
+    bool has_continued;
+    bool is_reported;
+};
+
+/* Stores a checkpoint if one is due, and then returns true: the caller must return without using
+ * the check. Call it between two entries or two files. */
+bool checkpoint_save_if_due(struct core *core, struct check *check, enum pass_half half);
+/* Call this after each job of the check. */
+void checkpoint_on_job_end(struct core *core, struct check *check);
+/* In a job: reads the checkpoint of a lasting file. `ret` stays empty unless it is intact. */
+void checkpoint_read_file(struct scratch_file *file, struct buf *ret);
+/* Returns false if such an image is empty or too old for any check. */
+bool checkpoint_is_fresh(const struct core *core, const struct buf *image);
+/* Drops the loaded checkpoint unless this check may want it. */
+void checkpoint_on_loaded(const struct core *core, struct check *check);
+/* Records what a new check starts from. `damage` is that of all nodes. */
+void checkpoint_note_start(const struct core *core, struct check *check, uint64_t damage);
+enum checkpoint_verdict {
+    CHECKPOINT_USABLE,
+    CHECKPOINT_DAMAGED_SINCE, /* usable once the nodes have repaired that */
+    CHECKPOINT_USELESS
+};
+/* Judges the loaded checkpoint, after checkpoint_note_start(). */
+enum checkpoint_verdict checkpoint_judge(const struct core *core, const struct check *check);
+/* Loads a usable checkpoint into a new check. With HALF_NAMES, it has opened the stream. */
+enum pass_half checkpoint_restore(const struct core *core, struct check *check);
+/* Returns for how long a check that has continued from a checkpoint was interrupted; else 0. */
+uint64_t checkpoint_paused_us(const struct core *core, const struct check *check);
+
+struct slot_state {
+    struct check *holder;
+    enum { SLOT_MAY_HAVE_FILE, SLOT_CLEANING, SLOT_EMPTY } state;
+    struct scratch_job job;
+    struct buf image;
+    bool discards;
+};
+
+/* Gives the check its lasting file, or none. Returns false if it must wait for that;
+ * check_continue() is then called. */
+bool slot_claim(struct core *core, struct check *check);
+/* In a job: deletes the checkpoint, and empties the lasting file. */
+void slot_discard(struct check *check);
+/* Returns true if it has started a job that deletes the checkpoint of an ended check. */
+bool slot_discard_if_useless(struct core *core, struct check *check);
+void slot_release(struct core *core, struct check *check);
+/* Deletes the checkpoints that have become too old. Call it periodically. */
+void slots_clean(struct core *core);
+
 /* ---- run.c ---- */
 
 struct check {
@@ -437,7 +526,6 @@ struct check {
     struct timer timer, abandon;
     struct arena arena; /* for what lasts as long as the check */
     struct slice path, prefix;
-    bool is_automatic;
     bool is_ended;          /* it waits only for check_release() */
     uint64_t token;         /* its name for a command, which may come back on another connection */
     uint64_t conn;          /* of that command, or 0 */
@@ -456,6 +544,8 @@ struct check {
     struct snapshot_views views;
     struct scan_stream streams[STREAMS];
     unsigned name_range;
+    struct op_id last_file; /* that this pass has begun */
+    struct checkpoint checkpoint;
     struct scratch scratch;
     struct sorter sorters[SORTERS];
     struct check_job job;
@@ -494,7 +584,8 @@ struct schedule_state {
         ATTEMPT_ENDING    /* its outcome is being recorded */
     } step;
     struct check_attempt attempt; /* as this node has last read or written it */
-    uint64_t renew_due_us;
+    uint32_t failures;            /* that the running attempt has begun with, itself included */
+    uint64_t renew_due_us, clean_due_us;
     uint64_t attempted_merges,
         checked_merges;     /* before the last attempt, and the last complete one */
     bool has_earlier_merge; /* an earlier process has left a merge unchecked */
@@ -506,11 +597,17 @@ struct checker {
     struct last_check last;
     uint64_t reads, last_read; /* of `last`: those begun, and the one that brought it */
     struct schedule_state schedule;
+    struct slot_state slots[SLOTS];
 };
+
+/* Returns true if a merge has ended, and no automatic check has followed it (schedule.c). */
+bool check_awaits_merge(const struct core *core);
 
 struct check *check_find(const struct core *core, uint64_t id);
 /* Goes on with a check that has waited. */
 void check_continue(struct core *core, struct check *check);
+/* Like check_continue(), but in a later step. */
+void check_wake(struct core *core, struct check *check);
 /* Returns true if the check may send a request now. Otherwise it is continued when it may. */
 bool check_may_ask(struct core *core, struct check *check);
 /* Notes that a request or a job has got somewhere. All deadlines count from that. */

@@ -18,7 +18,9 @@ static void reply_progress(struct core *core, const struct rpc_request *request,
             check_finding_encode(&findings, &result->findings[first + count++]);
     }
     uint64_t permille = check->keys_read * 1000 / max_u64(check->keys_total, 1);
-    RPC_REPLY(core, &request->origin, check_progress_reply,
+    uint64_t now_us = core_cluster_us(core);
+    uint64_t age_us = now_us - min_u64(check->checkpoint.head.times.began_us, now_us);
+    RPC_REPLY(core, &request->origin, check_continued_reply,
               {.status = TOYSTORE_OK,
                .id = check->token,
                .pass = check->pass,
@@ -26,17 +28,23 @@ static void reply_progress(struct core *core, const struct rpc_request *request,
                .done = result != NULL,
                .summary = buf_slice(&summary),
                .findings = {count, buf_slice(&findings)},
-               .progress = check->progress});
+               .progress = check->progress,
+               .continued_s = check->checkpoint.has_continued ? age_us / 1000000 + 1 : 0});
     buf_free(&summary);
     buf_free(&findings);
     if (result != NULL && count == 0)
-        check_end(core, id);
+        check_end_reported(core, id);
 }
 
 /* The token is random, so that it names no other check after a restart of this node. */
-static struct check *start(struct core *core, const struct check_request *ask)
+static struct check *start(struct core *core, const struct check_request *ask, struct slice params)
 {
-    uint64_t id = check_begin(core, ask->path, ask->prefix);
+    struct continue_check_request longer;
+    uint64_t id = continue_check_request_decode(params, &longer)
+                      ? check_begin_lasting(core, ask->path, ask->prefix,
+                                            (struct check_options){.continues = longer.continues,
+                                                                   .earlier_token = ask->id})
+                      : check_begin(core, ask->path, ask->prefix);
     struct check *check = check_find(core, id);
     if (check != NULL)
         check->token = prng_next(&core->prng) | 1;
@@ -64,8 +72,13 @@ void check_handle(struct core *core, const struct rpc_request *request)
         last_check_read(core, &request->origin);
         return;
     }
-    struct check *check =
-        ask.action == CHECK_START ? start(core, &ask) : find_by_token(core, ask.id);
+    if (ask.action == CHECK_START && ask.id != 0 && !core->ready) {
+        rpc_fail(core, &request->origin, TOYSTORE_BUSY,
+                 "the node has restarted, and has not joined its cluster yet; repeat the command");
+        return;
+    }
+    struct check *check = ask.action == CHECK_START ? start(core, &ask, request->params)
+                                                    : find_by_token(core, ask.id);
     if (check != NULL)
         reply_progress(core, request, check, ask.first);
     else if (ask.action == CHECK_START)

@@ -28,11 +28,17 @@ void checked_file_free(struct check *check)
 void check_files_begin(struct check *check)
 {
     assert(check->file.step == FILE_NEXT);
-    if (check->pass == 1)
+    if (check->pass == 1 && check->last_file.sequence == 0)
         check->result.summary.chunks = check->result.summary.stored_chunks = 0;
     stream_open(check, STREAM_OF_RECORDS, KEY_FILES, KEY_RESERVED "/files0");
     stream_open(check, STREAM_OF_PAGES, KEY_PAGES, KEY_RESERVED "/pages0");
     stream_open(check, STREAM_OF_CHUNKS, KEY_CHUNKS, KEY_RESERVED "/chunks0");
+    for (unsigned id = STREAM_OF_RECORDS; check->last_file.sequence != 0 && id < STREAMS; id++) {
+        char text[PART_KEY_SIZE_MAX];
+        stream_seek(&check->streams[id],
+                    slice_public(key_part(text, prefixes[id], &check->last_file, NULL)));
+        buf_append(&check->streams[id].from, "0", 1); /* '0' follows '/' */
+    }
 }
 
 /* Like stream_peek(), but passes the keys that have no FILEID, to which nothing can refer. */
@@ -427,6 +433,8 @@ bool check_files_continue(struct core *core, struct check *check)
                 return false;
             continue;
         }
+        if (checkpoint_save_if_due(core, check, HALF_FILES))
+            return false;
         enum stream_state state = find_next(core, check, &file->id);
         if (state == STREAM_AT_END)
             sorter_clear(&check->sorters[SORTER_REFERENCES]);
@@ -434,6 +442,7 @@ bool check_files_continue(struct core *core, struct check *check)
             return state == STREAM_AT_END;
         file->is_wanted = check_is_whole(check) || check->pass > 1;
         file->step = FILE_NAMES;
+        check->last_file = file->id;
     }
     return false;
 }

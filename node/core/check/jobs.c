@@ -15,6 +15,12 @@ void check_scratch_init(const struct core *core, struct check *check)
     check->directories.table.scratch = &check->scratch;
 }
 
+static uint64_t file_of(const struct check *check)
+{
+    enum checkpoint_slot slot = check->checkpoint.slot;
+    return slot != SLOT_NONE ? LASTING_FILE_FIRST + slot : check->operation.handle;
+}
+
 static void job_run(struct scratch_job *job, struct scratch_file *file)
 {
     struct check *check = container_of(job, struct check, job.base);
@@ -35,6 +41,7 @@ static void job_on_event(struct core *core, const struct core_event *event, stru
     if (event->more)
         return;
     check->job.is_running = false;
+    checkpoint_on_job_end(core, check);
     if (check->scratch.error != 0)
         check_fail(check, "on %s, %s", core->self.name, check->job.problem);
     if (check->is_ended)
@@ -49,7 +56,7 @@ void check_start_job(struct core *core, struct check *check, void (*work)(struct
     check->job.base.run = job_run;
     check->job.work = work;
     check->job.is_running = check->job.has_file = true;
-    scratch_job_start(core, check->operation.handle, &check->job.base,
+    scratch_job_start(core, file_of(check), &check->job.base,
                       resume_to(job_on_event, check->operation.handle, 0));
 }
 
@@ -72,6 +79,6 @@ bool check_sorters_ready(struct core *core, struct check *check)
 void check_delete_file(struct core *core, struct check *check)
 {
     if (check->job.has_file)
-        scratch_file_delete(core, check->operation.handle);
+        scratch_file_delete(core, file_of(check));
     check->job.has_file = false;
 }

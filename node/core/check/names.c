@@ -238,26 +238,32 @@ static bool follow_copied_directories(struct core *core, struct check *check)
     return false;
 }
 
-void check_names_begin(struct check *check)
+void check_names_begin(struct check *check, struct slice after)
 {
-    check->name_range = 0;
-    stream_open(check, STREAM_OF_NAMES, ranges[0].from, ranges[0].to);
+    struct scan_stream *stream = &check->streams[STREAM_OF_NAMES];
+    assert(check->name_range < ARRAY_COUNT(ranges));
+    stream_open(check, STREAM_OF_NAMES, ranges[check->name_range].from,
+                ranges[check->name_range].to);
+    if (after.size == 0)
+        return;
+    buf_append(&stream->taken, after.data, after.size);
+    stream_seek(stream, after);
+    buf_append(&stream->from, "", 1); /* the least key above it */
 }
 
 bool check_names_continue(struct core *core, struct check *check)
 {
     while (check->name_range < ARRAY_COUNT(ranges)) {
         struct slice key;
-        enum stream_state state = check_sorters_ready(core, check)
-                                      ? stream_peek(core, check, STREAM_OF_NAMES, &key)
-                                      : STREAM_WAITS;
+        if (!check_sorters_ready(core, check) || checkpoint_save_if_due(core, check, HALF_NAMES))
+            return false;
+        enum stream_state state = stream_peek(core, check, STREAM_OF_NAMES, &key);
         if (state == STREAM_WAITS)
             return false;
         if (state == STREAM_HAS_KEY)
             take_key(core, check, key);
         else if (++check->name_range < ARRAY_COUNT(ranges))
-            stream_open(check, STREAM_OF_NAMES, ranges[check->name_range].from,
-                        ranges[check->name_range].to);
+            check_names_begin(check, slice_of(NULL, 0));
         else
             sorter_seal(&check->sorters[SORTER_COPIED_DIRECTORIES]);
     }

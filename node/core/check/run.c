@@ -1,7 +1,8 @@
 /* run: the steps of one check (PROTOCOL 19). A pass asks for the running writers, reads all names,
  * and then all files. If it leaves suspects, two more passes follow. A pass during which the
  * layouts have changed may have missed keys that moved, and the check starts again. If a storage
- * node stays silent, the check ends without findings, and says why. */
+ * node stays silent, the check ends without findings, and says why. A check with a lasting file
+ * first reads the checkpoint there, and may continue in the middle of a pass (checkpoint.c). */
 #include "core/check/check_priv.h"
 
 #include "core/history/history_priv.h"
@@ -9,6 +10,7 @@
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
+#include "rules/loss_list.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -27,14 +29,18 @@ enum {
 #define STATE(name) RUN_##name
 #define TO(name)    (1u << RUN_##name)
 #define RUN_STATES(S)                                                                              \
-    S(NEW, NULL, TO(SETTINGS) | TO(STORE))                                                         \
+    S(NEW, NULL, TO(LOAD) | TO(SETTINGS) | TO(STORE))                                              \
+    S(LOAD, run_load, TO(EARLIER_LOSSES) | TO(STORE))                                              \
+    S(EARLIER_LOSSES, run_read_losses, TO(DAMAGE) | TO(STORE))                                     \
+    S(DAMAGE, run_ask_writers, TO(NAMES) | TO(FILES) | TO(DISCARD) | TO(PAUSE) | TO(STORE))        \
+    S(DISCARD, run_discard, TO(SETTINGS) | TO(STORE))                                              \
     S(SETTINGS, run_read_settings, TO(WRITERS) | TO(STORE))                                        \
     S(WRITERS, run_ask_writers, TO(NAMES) | TO(PAUSE) | TO(STORE))                                 \
     S(NAMES, run_read_names, TO(RESOLVE) | TO(STORE))                                              \
     S(RESOLVE, run_resolve, TO(FILES) | TO(STORE))                                                 \
     S(FILES, run_read_files, TO(CONFIRM) | TO(PAUSE) | TO(STORE))                                  \
     S(CONFIRM, run_confirm, TO(PAUSE) | TO(MOUNTS) | TO(CONCLUDE) | TO(STORE))                     \
-    S(PAUSE, NULL, TO(WRITERS) | TO(STORE))                                                        \
+    S(PAUSE, NULL, TO(WRITERS) | TO(DAMAGE) | TO(STORE))                                           \
     S(MOUNTS, run_read_mounts, TO(CONCLUDE) | TO(STORE))                                           \
     S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(FINDINGS) | TO(STORE))                        \
     S(FINDINGS, run_make_findings, TO(LOSSES) | TO(STORE))                                         \
@@ -43,6 +49,7 @@ enum {
     S(DONE, NULL, 0)
 enum { RUN_STATES(OPERATION_ENUM) };
 
+static operation_enter_fn run_load, run_read_losses, run_discard;
 static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_resolve,
     run_read_files, run_confirm, run_read_mounts, run_make_findings, run_record_losses, run_store;
 
@@ -105,6 +112,11 @@ static void run_on_timer(struct core *core, struct timer *timer)
     check_continue(core, check_find(core, timer->handle));
 }
 
+void check_wake(struct core *core, struct check *check)
+{
+    timer_set_after_ms(core, &check->timer, 0, run_on_timer);
+}
+
 bool check_may_ask(struct core *core, struct check *check)
 {
     if (core->now_us >= check->not_before_us)
@@ -122,7 +134,8 @@ void check_on_progress(const struct core *core, struct check *check)
 /* The more work a failure would throw away, the longer the check waits. */
 static uint64_t patience_us(const struct check *check)
 {
-    return min_u64(check->progress_us - check->began_us, PATIENCE_MAX_MS * 1000ULL);
+    uint64_t worked_us = check->progress_us - check->began_us + check->checkpoint.earlier_work_us;
+    return min_u64(worked_us, PATIENCE_MAX_MS * 1000ULL);
 }
 
 bool check_may_retry(const struct core *core, const struct check *check, struct check_retry *retry,
@@ -147,7 +160,7 @@ void check_on_answer(struct core *core, struct check *check, uint64_t asked_us)
 {
     check_on_progress(core, check);
     uint64_t pause_us = min_u64(PACE_FACTOR * (core->now_us - asked_us), PACE_MAX_US);
-    if (check->is_automatic)
+    if (check->checkpoint.options.is_automatic)
         check->not_before_us = max_u64(check->not_before_us, core->now_us + pause_us);
 }
 
@@ -155,6 +168,52 @@ static void run_pause(struct core *core, struct check *check, uint64_t until_us)
 {
     timer_set(core, &check->timer, until_us, run_on_timer);
     run_move(core, check, RUN_PAUSE);
+}
+
+/* ---- LOAD, EARLIER_LOSSES and DISCARD ---- */
+
+static void load(struct check *check)
+{
+    checkpoint_read_file(check->scratch.file, &check->checkpoint.image);
+}
+
+static void run_load(struct core *core, struct operation *operation)
+{
+    check_start_job(core, check_of(operation), load);
+}
+
+static void run_on_losses_retry(struct core *core, struct timer *timer)
+{
+    run_read_losses(core, &check_find(core, timer->handle)->operation);
+}
+
+static void run_on_losses(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct check *check = check_find(core, handle);
+    bool is_known = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    if (check == NULL || (!is_known && check_retry_later(core, check, run_on_losses_retry)))
+        return;
+    check->retry = (struct check_retry){0};
+    if (!is_known) /* equal to no other */
+        check->checkpoint.head.losses = (struct op_id){core->session, check->scratch.seed | 1};
+    else if (result->version_count > 0)
+        check->checkpoint.head.losses = op_from_public(result->versions[0].op);
+    run_move(core, check, RUN_DAMAGE);
+}
+
+static void run_read_losses(struct core *core, struct operation *operation)
+{
+    checkpoint_on_loaded(core, check_of(operation));
+    check_get(core, KEY_LOSSES, run_on_losses, operation->handle);
+}
+
+static void run_discard(struct core *core, struct operation *operation)
+{
+    struct check *check = check_of(operation);
+    buf_free(&check->checkpoint.image);
+    check->checkpoint.earlier_work_us = 0;
+    check->checkpoint.file = FILE_OWN;
+    check_start_job(core, check, slot_discard);
 }
 
 /* ---- SETTINGS and CONCLUDE ---- */
@@ -220,7 +279,7 @@ static void run_read_settings(struct core *core, struct operation *operation)
     settings_refresh(core, run_on_settings, operation->handle);
 }
 
-/* ---- WRITERS ---- */
+/* ---- WRITERS and DAMAGE ---- */
 
 static void add_writer(const struct core *core, struct check *check, const struct session *session)
 {
@@ -252,6 +311,39 @@ static enum toystore_status take_writers(const struct core *core, struct check *
     return (enum toystore_status)reply.status;
 }
 
+static uint64_t total_damage(const struct rpc_answer *answers, size_t count)
+{
+    uint64_t damage = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct writers_damage_reply reply;
+        if (!writers_damage_reply_decode(answers[i].result, &reply))
+            return DAMAGE_UNKNOWN;
+        damage += reply.damage;
+    }
+    return damage;
+}
+
+/* A node that has just returned lacks some chunks, so the check waits before it gives up its work.
+ */
+static void continue_or_discard(struct core *core, struct check *check, uint64_t damage)
+{
+    checkpoint_note_start(core, check, damage);
+    enum checkpoint_verdict verdict = checkpoint_judge(core, check);
+    if (verdict == CHECKPOINT_DAMAGED_SINCE && check_may_retry(core, check, &check->retry, true)) {
+        run_pause(core, check, core->now_us + CHECK_RETRY_MS * 1000ULL);
+        return;
+    }
+    check->retry = (struct check_retry){0};
+    if (verdict != CHECKPOINT_USABLE) {
+        run_move(core, check, RUN_DISCARD);
+        return;
+    }
+    enum pass_half half = checkpoint_restore(core, check);
+    core_log(core, LOG_INFO, "continuing an interrupted check in pass %u, after %llu keys",
+             check->pass, (unsigned long long)check->checkpoint.keys);
+    run_move(core, check, half == HALF_NAMES ? RUN_NAMES : RUN_FILES);
+}
+
 static void run_on_writers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                            size_t count)
 {
@@ -275,7 +367,14 @@ static void run_on_writers(struct core *core, uint64_t handle, const struct rpc_
         }
         return;
     }
+    if (check->operation.state == RUN_DAMAGE) {
+        continue_or_discard(core, check, total_damage(answers, count));
+        return;
+    }
     check->retry = (struct check_retry){0};
+    check->name_range = 0;
+    check->last_file = (struct op_id){0};
+    check_names_begin(check, slice_of(NULL, 0));
     run_move(core, check, RUN_NAMES);
 }
 
@@ -295,7 +394,6 @@ static void run_ask_writers(struct core *core, struct operation *operation)
 
 static void run_read_names(struct core *core, struct operation *operation)
 {
-    check_names_begin(check_of(operation));
     check_continue(core, check_of(operation));
 }
 
@@ -387,12 +485,20 @@ static void run_store(struct core *core, struct operation *operation)
     check_delete_file(core, check);
     if (check->scratch.error != 0) /* a job that has failed may have counted anything */
         check->result.summary = (struct check_summary){0};
-    check->result.summary.time_s = core_cluster_us(core) / 1000000;
+    /* The result is as old as if the check had run without its interruptions. */
+    uint64_t paused_us = check->problem[0] == '\0' ? checkpoint_paused_us(core, check) : 0;
+    check->result.summary.time_s = (core_cluster_us(core) - paused_us) / 1000000;
     check->result.summary.problem = slice_str(check->problem);
     if (check_is_whole(check) && protocol_allows(core, PROTOCOL_CHECKS))
         last_check_store(core, check);
     else
         run_move(core, check, RUN_DONE);
+}
+
+static void begin_first_step(struct core *core, struct check *check)
+{
+    if (slot_claim(core, check))
+        run_move(core, check, check->checkpoint.slot != SLOT_NONE ? RUN_LOAD : RUN_SETTINGS);
 }
 
 void check_continue(struct core *core, struct check *check)
@@ -404,8 +510,12 @@ void check_continue(struct core *core, struct check *check)
         return;
     if (state == RUN_LOSSES || state == RUN_STORE)
         run_move(core, check, state + 1);
-    else if (!has_failed && (state == RUN_NEW || state == RUN_PAUSE))
-        run_move(core, check, state == RUN_NEW ? RUN_SETTINGS : RUN_WRITERS);
+    else if (!has_failed && state == RUN_NEW)
+        begin_first_step(core, check);
+    else if (!has_failed && (state == RUN_LOAD || state == RUN_DISCARD))
+        run_move(core, check, state + 1);
+    else if (!has_failed && state == RUN_PAUSE)
+        run_move(core, check, check->checkpoint.file == FILE_FOREIGN ? RUN_DAMAGE : RUN_WRITERS);
     else if (!has_failed && state == RUN_NAMES && check_names_continue(core, check))
         run_move(core, check, RUN_RESOLVE);
     else if (!has_failed && state == RUN_RESOLVE)
@@ -431,6 +541,7 @@ static void check_free(struct check *check)
     free(check->nodes);
     map_free(&check->lost_files);
     buf_free(&check->findings);
+    buf_free(&check->checkpoint.image);
     scratch_free(&check->scratch);
     arena_free(&check->arena);
 }
@@ -439,8 +550,9 @@ void check_release(struct core *core, struct check *check)
 {
     timer_cancel(core, &check->timer);
     check_delete_file(core, check);
-    if (check->job.is_running)
+    if (check->job.is_running || slot_discard_if_useless(core, check))
         return;
+    slot_release(core, check);
     check_free(check);
     pool_delete(&core->checker->checks, check->operation.handle);
 }
@@ -458,10 +570,18 @@ void check_end(struct core *core, uint64_t id)
         return;
     check->is_ended = true;
     timer_cancel(core, &check->abandon);
-    if (check->job.has_file)
+    if (check->job.has_file || check->checkpoint.slot != SLOT_NONE)
         timer_set_after_ms(core, &check->timer, 0, run_on_ended);
     else
         check_release(core, check);
+}
+
+void check_end_reported(struct core *core, uint64_t id)
+{
+    struct check *check = check_find(core, id);
+    if (check != NULL)
+        check->checkpoint.is_reported = check->problem[0] == '\0';
+    check_end(core, id);
 }
 
 static void run_on_abandoned(struct core *core, struct timer *timer)
@@ -508,6 +628,7 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
     check->path = arena_copy(&check->arena, path);
     check->prefix = arena_copy(&check->arena, path.size > 0 ? prefix : path);
     check->removed = gone_count(core);
+    check->checkpoint.slot = SLOT_NONE;
     check->began_us = check->progress_us = core->now_us;
     check_scratch_init(core, check);
     if (!core->ready)
@@ -518,6 +639,21 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
     timer_set_after_ms(core, &check->timer, 0, run_on_timer);
     timer_set_after_ms(core, &check->abandon, ABANDON_MS, run_on_abandoned);
     return handle;
+}
+
+uint64_t check_begin_lasting(struct core *core, struct slice path, struct slice prefix,
+                             struct check_options options)
+{
+    uint64_t id = check_begin(core, path, prefix);
+    struct check *check = check_find(core, id);
+    if (check == NULL || !core->config.storing)
+        return id;
+    check->checkpoint.options = options;
+    check->checkpoint.slot = options.is_automatic ? SLOT_AUTOMATIC
+                             : path.size == 0     ? SLOT_WHOLE
+                                                  : SLOT_DIRECTORY;
+    check->scratch.seed = hash64_seeded(session_slice(&core->session), id);
+    return id;
 }
 
 struct checker *checker_new(void)
@@ -535,6 +671,8 @@ void checker_free(struct checker *checker)
     struct check *check;
     POOL_EACH(check, &checker->checks)
     check_free(check);
+    for (unsigned slot = 0; slot < SLOTS; slot++)
+        buf_free(&checker->slots[slot].image);
     pool_free(&checker->checks);
     pool_free(&checker->fetches);
     pool_free(&checker->reading);

@@ -3,6 +3,7 @@
  * corrupt; if not even its key can be read, the request fails. */
 #include "core/check/check_priv.h"
 
+#include "core/repair/body_status.h"
 #include "core/replica/tree.h"
 #include "core/rpc/rpc_priv.h"
 #include "core/state/body_store.h"
@@ -193,17 +194,20 @@ void scan_handle(struct core *core, const struct rpc_request *request)
 
 void writers_handle(struct core *core, const struct rpc_request *request)
 {
-    struct writers_reply reply = {.status = TOYSTORE_OK, .sessions.count = 1};
+    struct writers_damage_reply reply = {.status = TOYSTORE_OK, .sessions.count = 1};
     struct buf sessions = {0}, out = {0};
     session_item_encode(&sessions, &(struct session_item){core->session});
     MAP_VALUES (const struct inbound, inbound, &core->rpc->inbounds) {
         session_item_encode(&sessions, &(struct session_item){inbound->session});
         reply.sessions.count++;
     }
-    for (uint32_t p = 0; p < view_partition_count(core); p++)
+    reply.damage = tree_marked_count(core) + body_status_counts(core).missing;
+    for (uint32_t p = 0; p < view_partition_count(core); p++) {
         reply.keys += tree_key_count(core, p);
+        reply.damage += view_mute(core, p);
+    }
     reply.sessions.items = buf_slice(&sessions);
-    writers_reply_encode(&out, &reply);
+    writers_damage_reply_encode(&out, &reply);
     rpc_reply(core, &request->origin, &out);
     buf_free(&sessions);
 }

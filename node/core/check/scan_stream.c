@@ -177,6 +177,7 @@ void stream_take(struct core *core, struct check *check, enum stream_id id, stru
     struct scan_stream *stream = &check->streams[id];
     struct slice newest = {0};
     *ret = (struct scanned){.key = key};
+    check->checkpoint.keys++;
     stream->taken.size = 0;
     buf_append(&stream->taken, key.data, key.size);
     for (size_t i = 0; i < stream->source_count; i++) {

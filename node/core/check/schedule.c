@@ -4,7 +4,8 @@
  * found copies missing that may return.
  *
  * An attempt is recorded in KEY_CHECK_ATTEMPT before it begins, and counts as failed until its
- * outcome is. A check that kills its node is therefore not repeated at once, by any node. */
+ * outcome is. A check that kills its node is therefore not repeated at once, by any node. The next
+ * attempt continues from its checkpoint. */
 #include "core/check/check_priv.h"
 
 #include "core/history/history_priv.h"
@@ -26,6 +27,7 @@ enum {
     FETCH_STALLED_S = 600,
     BACKOFF_MIN_S = 600,
     RENEW_S = BACKOFF_MIN_S / 2, /* so the back-off counts from the end of a long attempt */
+    CLEAN_S = 600,               /* between two searches for outdated checkpoints */
     DAY_S = 86400,
     WEEK_S = 7 * DAY_S
 };
@@ -68,6 +70,11 @@ static uint64_t merges_ended(const struct core *core)
     return move_merges_ended(core) + core->checker->schedule.has_earlier_merge;
 }
 
+bool check_awaits_merge(const struct core *core)
+{
+    return merges_ended(core) > core->checker->schedule.checked_merges;
+}
+
 static void note_merges_checked(struct core *core, struct schedule_state *schedule)
 {
     bool is_new = schedule->attempted_merges > schedule->checked_merges;
@@ -108,7 +115,7 @@ static bool is_due(const struct core *core)
     if (gone_count(core) > last->removed)
         return may_repeat || gone_count(core) > schedule->attempt.removed;
     /* One history may have removed the directory of a file that the other has created. */
-    if (merges_ended(core) > schedule->checked_merges)
+    if (check_awaits_merge(core))
         return may_repeat || merges_ended(core) >
                                  max_u64(schedule->attempted_merges, schedule->has_earlier_merge);
     uint64_t interval_s = last->summary.time_s == 0      ? DAY_S
@@ -229,11 +236,12 @@ static void attempt_on_surveyed(struct core *core, uint64_t handle,
 
 static void begin(struct core *core, struct schedule_state *schedule)
 {
-    schedule->running = check_begin(core, slice_of(NULL, 0), slice_of(NULL, 0));
+    struct check_options options = {.is_automatic = true, .continues = true};
+    schedule->running = check_begin_lasting(core, slice_of(NULL, 0), slice_of(NULL, 0), options);
     if (schedule->running == 0)
         return;
     schedule->step = ATTEMPT_RUNNING;
-    check_find(core, schedule->running)->is_automatic = true;
+    schedule->failures = schedule->attempt.failures;
     core_log(core, LOG_INFO, "starting an automatic check of the store");
 }
 
@@ -244,21 +252,28 @@ static void follow(struct core *core, struct schedule_state *schedule)
     if (schedule->step == ATTEMPT_RENEWING)
         return;
     if (check != NULL && result == NULL) {
-        if (core->now_us >= schedule->renew_due_us)
-            attempt_put(core, schedule, ATTEMPT_RENEWING);
+        if (core->now_us < schedule->renew_due_us)
+            return;
+        /* Attempts that keep minutes of work come to an end, however often the node restarts. */
+        if (check->checkpoint.saves > 0)
+            schedule->attempt.failures = 1;
+        attempt_put(core, schedule, ATTEMPT_RENEWING);
         return;
     }
     bool is_complete = result != NULL && check->problem[0] == '\0';
+    if (is_complete || (result != NULL && check->scratch.error != 0))
+        schedule->attempt.failures = schedule->failures;
     if (is_complete) {
         core_log(core, LOG_INFO, "the automatic check has ended with %zu findings",
                  result->finding_count);
-        note_merges_checked(core, schedule);
+        if (!check->checkpoint.has_continued) /* it may have begun before the last merge */
+            note_merges_checked(core, schedule);
     } else if (result != NULL) {
         core_log(core, LOG_WARNING, "the automatic check was not complete: %s", check->problem);
     }
     if (is_complete && !lacks_copies(&result->summary))
         schedule->attempt.failures = 0;
-    check_end(core, schedule->running);
+    check_end_reported(core, schedule->running);
     schedule->running = 0;
     attempt_put(core, schedule, ATTEMPT_ENDING);
 }
@@ -292,6 +307,10 @@ static void schedule_on_tick(struct core *core, struct timer *timer)
                        schedule_on_tick);
     if (!core->ready || !protocol_allows(core, PROTOCOL_CHECKS))
         return;
+    if (core->now_us >= schedule->clean_due_us) {
+        schedule->clean_due_us = core->now_us + CLEAN_S * SECOND_US;
+        slots_clean(core);
+    }
     if (!schedule->has_asked_since)
         disk_load(core, TOYSTORE_META, slice_str(META_CHECK_SINCE),
                   resume_to(since_on_loaded, 0, 0));
@@ -317,5 +336,6 @@ void checker_start(struct core *core)
         return;
     disk_load(core, TOYSTORE_META, slice_str(META_MERGE_UNCHECKED),
               resume_to(merge_on_loaded, 0, 0));
+    core->checker->schedule.clean_due_us = core->now_us + CLEAN_S * SECOND_US;
     timer_set_after_ms(core, &core->checker->schedule.tick, START_TICK_MS, schedule_on_tick);
 }

@@ -163,6 +163,7 @@ static void tick_fire(struct core *core, struct timer *timer)
         entropy_probes_send(core);
         entropy_pump(core);
         scrub_tick(core);
+        round_tick(core);
         verify_trees_if_due(core);
     }
     timer_set_after_ms(core, timer, max_u64(core->config.handoff_interval_ms, 1), tick_fire);

@@ -75,6 +75,9 @@ struct entropy {
     uint64_t returned_us; /* when this node or another replica last came back */
     uint64_t verified_us; /* when the trees were last checked against the stored keys */
     uint64_t round_fetch_passes; /* the filler's passes when a repair last asked for one */
+    uint64_t round_unrepaired;   /* see count_unrepaired(), when the open round began */
+    uint64_t round_tick_us;      /* when round_tick() last ran */
+    bool has_joined_round;       /* the last command has continued the round of an earlier one */
     unsigned ticks;
     uint32_t cursor, partition_count;
     uint32_t layout; /* the only one that is live, when the view changed last; or 0 */
@@ -112,6 +115,9 @@ void entropy_probe(struct core *core, uint32_t partition, const struct electorat
                    uint32_t peers);
 /* Sends the Roots of this tick. */
 void entropy_probes_send(struct core *core);
+
+/* entropy_round.c: records the work of the open round. */
+void round_tick(struct core *core);
 
 void scrub_tick(struct core *core);
 void scrub_begin(struct core *core); /* a pass from the beginning, without rests */

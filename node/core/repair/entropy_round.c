@@ -1,6 +1,9 @@
 /* entropy_round: a round that a person asks for (`toystore repair`): every partition is compared
  * with every other owner, and every own copy is read again; then how far it is. Enters from
- * dispatch.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked. */
+ * dispatch.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked.
+ *
+ * On a node with many keys, a round stays *open* until a command has reported its result. The next
+ * command joins an open round, so that an interrupted repair keeps its scrubs and its sweep. */
 #include "core/repair/body_status.h"
 #include "core/repair/chunk_use.h"
 #include "core/repair/entropy_priv.h"
@@ -29,9 +32,90 @@ static void begin(struct core *core)
     core_log(core, LOG_INFO, "starting a round of repair, as requested");
     begin_comparing(core);
     body_scrub(core);
-    scrub_begin(core);
     retire_sweep_again(core);
+    scrub_begin(core);
 }
+
+/* The scrubs go on by themselves, also after a restart. */
+static void go_on(struct core *core)
+{
+    begin_comparing(core);
+    sweep_repair_continue(core);
+}
+
+/* ---- the open round ---- */
+
+/* Returns the corrupt copies that this process has found, less those that it has repaired. */
+static uint64_t count_unrepaired(const struct core *core)
+{
+    struct body_counts bodies = body_status_counts(core);
+    return core->replica->damaged + bodies.corrupt - core->replica->mended - bodies.repaired;
+}
+
+static bool has_damage(const struct core *core)
+{
+    return (int64_t)(count_unrepaired(core) - core->entropy->round_unrepaired) > 0;
+}
+
+static bool is_working(const struct core *core)
+{
+    return core->entropy->scrub.asked || body_status_report(core)->scrub_asked ||
+           sweep_repair_is_running(core);
+}
+
+static void round_close(struct core *core)
+{
+    core->entropy->has_joined_round = false;
+    if (sweep_repair_round(core).times.began_us != 0)
+        sweep_repair_set_round(core, (struct open_round){0});
+}
+
+static void round_open(struct core *core)
+{
+    uint64_t keys = 0, now_us = core_cluster_us(core);
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        keys += tree_key_count(core, i);
+    round_close(core);
+    core->entropy->round_unrepaired = count_unrepaired(core);
+    core->entropy->round_tick_us = core->now_us;
+    if (keys >= job_keys_min(core->config.check_buffer_size))
+        sweep_repair_set_round(core, (struct open_round){.times = {now_us, now_us, 0}});
+}
+
+/* Returns false if there is no open round whose work still counts. A command reports only the
+ * losses that are found while it runs, so a round that has found one is repeated. */
+static bool round_join(struct core *core)
+{
+    struct open_round round = sweep_repair_round(core);
+    if (!job_may_continue(&round.times, core_cluster_us(core)) || has_damage(core))
+        return false;
+    round.times.active_us = core_cluster_us(core);
+    sweep_repair_set_round(core, round);
+    core->entropy->has_joined_round = true;
+    return true;
+}
+
+void round_tick(struct core *core)
+{
+    struct open_round round = sweep_repair_round(core);
+    uint64_t since_us = core->entropy->round_tick_us;
+    core->entropy->round_tick_us = core->now_us;
+    if (round.times.began_us == 0 || !core->ready ||
+        (!is_working(core) && round.has_damage == has_damage(core)))
+        return;
+    if (since_us != 0 && is_working(core)) /* the process may have been stopped meanwhile */
+        round.times.worked_us +=
+            min_u64(core->now_us - since_us, 2000ULL * core->config.handoff_interval_ms);
+    if (!job_may_continue(&round.times, core_cluster_us(core))) {
+        round_close(core);
+        return;
+    }
+    round.times.active_us = core_cluster_us(core);
+    round.has_damage = has_damage(core);
+    sweep_repair_set_round(core, round);
+}
+
+/* ---- progress ---- */
 
 /* What a partition waits for that is not compared yet. */
 static void count_waiting(struct core *core, uint32_t number, const struct electorate *electorate,
@@ -129,6 +213,9 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
     repair.chunks_to_fetch = known_u64(bodies.to_fetch);
     repair.chunks_blocked = known_u64(bodies.blocked);
     repair.fetch_passes = known_u64(filler_status(core).passes);
+    uint64_t now_us = core_cluster_us(core), began_us = sweep_repair_round(core).times.began_us;
+    if (core->entropy->has_joined_round)
+        repair.continued_seconds = known_u64((now_us - min_u64(began_us, now_us)) / 1000000);
     sweep_repair_report(core, filler_pages_read(core), &arena, &repair);
     REPORT_ENCODE(repair_report, &out, &repair);
     arena_free(&arena);
@@ -141,18 +228,46 @@ static void begin_on_measured(struct core *core, const struct rpc_origin *origin
                               const struct core_event *event)
 {
     (void)event;
+    round_close(core);
     begin(core);
     reply(core, origin, true);
 }
 
-/* The scrubs go on by themselves, also after a restart. */
+static void anew_on_measured(struct core *core, const struct rpc_origin *origin,
+                             const struct core_event *event)
+{
+    (void)event;
+    round_open(core);
+    begin(core);
+    reply(core, origin, true);
+}
+
+static void join_on_measured(struct core *core, const struct rpc_origin *origin,
+                             const struct core_event *event)
+{
+    if (!round_join(core)) {
+        anew_on_measured(core, origin, event);
+        return;
+    }
+    core_log(core, LOG_INFO, "continuing an interrupted round of repair, as requested");
+    go_on(core);
+    reply(core, origin, true);
+}
+
+static void close_on_measured(struct core *core, const struct rpc_origin *origin,
+                              const struct core_event *event)
+{
+    (void)event;
+    if (!is_working(core)) /* else the command has lost this node */
+        round_close(core);
+    reply(core, origin, true);
+}
+
 static void continue_on_measured(struct core *core, const struct rpc_origin *origin,
                                  const struct core_event *event)
 {
     (void)event;
-    begin_comparing(core);
-    if (!sweep_repair_has_begun(core))
-        retire_sweep_again(core);
+    go_on(core);
     reply(core, origin, true);
 }
 
@@ -166,7 +281,14 @@ void entropy_round_handle(struct core *core, const struct rpc_request *request)
 {
     struct round_request round;
     struct continue_round_request longer;
-    if (continue_round_request_decode(request->params, &longer) && longer.continues)
+    struct lasting_round_request lasting;
+    static body_status_reply_fn *const actions[] = {[ROUND_JOIN] = join_on_measured,
+                                                    [ROUND_ANEW] = anew_on_measured,
+                                                    [ROUND_CLOSE] = close_on_measured};
+    if (lasting_round_request_decode(request->params, &lasting) &&
+        lasting.action < ARRAY_COUNT(actions))
+        body_status_refresh(core, &request->origin, actions[lasting.action]);
+    else if (continue_round_request_decode(request->params, &longer) && longer.continues)
         body_status_refresh(core, &request->origin, continue_on_measured);
     else if (round_request_decode(request->params, &round))
         body_status_refresh(core, &request->origin,

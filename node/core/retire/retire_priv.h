@@ -4,6 +4,7 @@
 
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
+#include "rules/interruption.h"
 #include "rules/key.h"
 
 enum {
@@ -113,8 +114,26 @@ enum sweep_reason {
 
 enum sweep_repair_state { REPAIR_NONE, REPAIR_WANTED, REPAIR_RUNNING, REPAIR_BLOCKED, REPAIR_DONE };
 
+struct file_list {
+    struct op_id *files;
+    size_t count;
+    bool is_incomplete; /* it stands for all files */
+};
+
+/* What a repair's pass over all files has found before `position`. */
+struct repair_progress {
+    struct blob *position; /* NULL: the next such pass starts at the first key */
+    uint64_t kept[KEPT_REASONS];
+    struct file_list kept_files;
+};
+
 /* sweep/sweep_repair.c */
 struct sweep_repair {
+    /* Stored, as is `undecided`; sweep_marks.c. */
+    struct repair_progress progress;
+    struct open_round round;
+    bool is_unfinished; /* with REPAIR_NONE: an earlier process was sweeping */
+
     enum sweep_repair_state state;
     uint64_t not_before_us;
     uint64_t could_run_us; /* when a pass was last possible */
@@ -133,12 +152,6 @@ enum sweep_kind {
     SWEEP_KEPT_FILES,       /* the sessions with MARK_KEPT, in the kept files */
     SWEEP_REPAIR,           /* every session */
     SWEEP_REPAIR_KEPT_FILES /* every session, in the kept files */
-};
-
-struct file_list {
-    struct op_id *files;
-    size_t count;
-    bool is_incomplete; /* it stands for all files */
 };
 
 struct sweep {
@@ -161,6 +174,7 @@ struct sweep {
     /* The running pass; sweep_pass.c. */
     enum { PASS_NONE, PASS_SCANNING, PASS_JUDGING } state;
     bool repairs, revisits;   /* by its enum sweep_kind */
+    bool has_continued;       /* a repair's pass, whose sessions have changed since its start */
     bool failed;              /* it says nothing of any session */
     struct pace_step step;    /* of its scans */
     struct map sessions;      /* session -> struct sweeping */

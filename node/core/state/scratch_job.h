@@ -1,12 +1,29 @@
 /* scratch_job: work on more data than fits into memory (base/scratch.h).
  *
  * The driver runs a job on a thread that may block, and lends it a temporary file. The core names
- * the file by an id. The file is created by its first write, and does not outlive the process. */
+ * the file by an id. The file is created by its first write. Only a *lasting* file outlives the
+ * process. */
 #ifndef TOYSTORE_CORE_SCRATCH_JOB_H
 #define TOYSTORE_CORE_SCRATCH_JOB_H
 
 #include "base/scratch.h"
 #include "core/state/state.h"
+
+/* What a job on a lasting file gets. The calls block, and return 0 or a negative errno. */
+struct lasting_file {
+    struct scratch_file file;
+    /* Makes the file durable, and then atomically replaces its checkpoint. After an error, either
+     * checkpoint may be in force. */
+    int (*save)(struct lasting_file *file, struct slice checkpoint);
+    /* Appends the checkpoint to `out`. -ENOENT: there is none. */
+    int (*load)(struct lasting_file *file, struct buf *out);
+    /* Deletes the checkpoint, and empties the file. */
+    void (*discard)(struct lasting_file *file);
+};
+
+/* The ids of the lasting files. */
+enum { LASTING_FILES = 3 };
+#define LASTING_FILE_FIRST (UINT64_MAX - LASTING_FILES + 1)
 
 struct scratch_job {
     /* Uses only memory that the core leaves alone until the job has ended. Its result depends only
@@ -25,7 +42,8 @@ static inline void scratch_job_start(struct core *core, uint64_t file, struct sc
     action->resume = resume;
 }
 
-/* Deletes the temporary file of scratch jobs. The I/O of a running job fails with -ECANCELED. */
+/* Deletes the temporary file of scratch jobs, or closes a lasting one. The I/O of a running job
+ * fails with -ECANCELED. */
 static inline void scratch_file_delete(struct core *core, uint64_t file)
 {
     core_act(core, ACTION_SCRATCH)->conn = file;

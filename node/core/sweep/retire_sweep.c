@@ -28,6 +28,7 @@ void retire_sweep_free(struct retire *retire)
     map_free(&sweep->repair.ended);
     blob_unref(&sweep->position);
     file_list_reset(&sweep->kept_files, false);
+    sweep_set_repair_progress(sweep, NULL);
 }
 
 void retire_sweep_again(struct core *core)
@@ -56,6 +57,7 @@ static void enter_layout(struct core *core)
     sweep->retry_us = 0;
     blob_unref(&sweep->position);
     file_list_reset(&sweep->kept_files, true);
+    sweep_set_repair_progress(sweep, NULL);
     for (size_t i = 0; i < retire->count; i++) {
         if (retire->marks[i] != MARK_SWEPT)
             continue;
@@ -188,6 +190,8 @@ void retire_sweep(struct core *core)
         enter_layout(core);
     size_t complete = retire_complete(core);
     age(core, complete);
+    if (sweep->repair.state == REPAIR_NONE && sweep->repair.is_unfinished && sees_all(core))
+        sweep_repair_continue(core);
     bool is_wanted = sweep->repair.state == REPAIR_WANTED;
     if (is_wanted && sweep_repair_step(core, complete >= sweep->upto && sees_all(core)))
         sweep_pass_begin(core, sweep->repair.passes > 0 && !sweep->kept_files.is_incomplete

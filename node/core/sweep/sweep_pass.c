@@ -186,6 +186,12 @@ static void enter_range(struct sweep *sweep, size_t range)
         sweep->after = range_key(sweep, "");
 }
 
+static void enter_position(struct sweep *sweep, struct blob *position)
+{
+    sweep->range = key_has_prefix(blob_slice(position), KEY_PAGES);
+    sweep->after = blob_ref(position);
+}
+
 /* ---- collecting a batch ---- */
 
 static void scan_on_turn(struct core *core, struct pace_step *step);
@@ -251,10 +257,15 @@ static void save_position(struct core *core)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct batch batch = {0};
-    if (sweep->repairs || sweep->revisits || !sweep_is_resumable(core) ||
+    if (sweep->revisits || !sweep_is_resumable(core) ||
         core->now_us < sweep->saved_us + SAVE_MS * UINT64_C(1000))
         return;
     sweep->saved_us = core->now_us;
+    if (sweep->repairs) {
+        sweep_set_repair_progress(sweep, blob_ref(sweep->after));
+        sweep_commit(core, &batch, true);
+        return;
+    }
     blob_unref(&sweep->position);
     sweep->position = blob_ref(sweep->after);
     for (size_t i = 0; i < sweep->upto; i++)
@@ -295,16 +306,16 @@ static void pass_end(struct core *core)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct batch batch = {0};
-    bool is_any_left = sweep->failed || mark_sessions(core, &batch);
+    bool is_any_left = sweep->failed || sweep->has_continued || mark_sessions(core, &batch);
     blob_unref(&sweep->position);
     if (sweep->failed)
         file_list_reset(&sweep->kept_files, true);
-    else if (sweep->repairs && !sweep->revisits)
+    else if (sweep->repairs && !sweep->revisits && !sweep->has_continued)
         sweep->deferred_wall_us = 0;
-    sweep_commit(core, &batch, sweep_is_resumable(core) || !is_any_left);
-    schedule_retry(core, is_any_left);
     if (sweep->repairs)
         sweep_repair_on_pass(core, !sweep->failed);
+    sweep_commit(core, &batch, sweep_is_resumable(core) || !is_any_left);
+    schedule_retry(core, is_any_left);
     core_log(core, LOG_DEBUG, "collected the orphaned chunks of %zu sessions in layout %u%s",
              sweep->sessions.count, sweep->layout, is_any_left ? "; some remain" : "");
     sweep_pass_free(sweep);
@@ -339,17 +350,21 @@ bool sweep_reaches_all(const struct core *core)
     return reached;
 }
 
+bool sweep_is_recovering(const struct core *core)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (view_mute(core, i))
+            return true;
+    return false;
+}
+
 /* Returns true if the pass must be abandoned: the layout has changed, a partition is being
  * recovered, or a repair is requested, which covers all sessions. */
 static bool is_useless(const struct core *core)
 {
     const struct sweep *sweep = &core->retire->sweep;
-    if (view_newest(core)->number != sweep->layout || sweep->repair.state == REPAIR_WANTED)
-        return true;
-    for (uint32_t i = 0; i < view_partition_count(core); i++)
-        if (view_mute(core, i))
-            return true;
-    return false;
+    return view_newest(core)->number != sweep->layout || sweep->repair.state == REPAIR_WANTED ||
+           sweep_is_recovering(core);
 }
 
 /* Returns true if the pass must wait for a storage node. A person waits for a repair, so its pass
@@ -461,7 +476,9 @@ void sweep_pass_begin(struct core *core, enum sweep_kind kind)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct batch batch = {0};
+    const struct repair_progress *progress = &sweep->repair.progress;
     assert(sweep->state == PASS_NONE);
+    sweep->has_continued = kind == SWEEP_REPAIR && progress->position != NULL;
     sweep->repairs = kind == SWEEP_REPAIR || kind == SWEEP_REPAIR_KEPT_FILES;
     sweep->revisits = kind == SWEEP_KEPT_FILES || kind == SWEEP_REPAIR_KEPT_FILES;
     sweep->failed = false;
@@ -474,8 +491,12 @@ void sweep_pass_begin(struct core *core, enum sweep_kind kind)
         sweep->kept_files = (struct file_list){0};
     }
     if (kind == SWEEP_RESUMED) {
-        sweep->range = key_has_prefix(blob_slice(sweep->position), KEY_PAGES);
-        sweep->after = blob_ref(sweep->position);
+        enter_position(sweep, sweep->position);
+    } else if (sweep->has_continued) {
+        memcpy(sweep->kept, progress->kept, sizeof sweep->kept);
+        file_list_add_all(&sweep->kept_files, &progress->kept_files);
+        blob_unref(&sweep->position);
+        enter_position(sweep, progress->position);
     } else {
         file_list_reset(&sweep->kept_files, false);
         blob_unref(&sweep->position);

@@ -12,6 +12,8 @@ void sweep_pass_begin(struct core *core, enum sweep_kind kind);
 void sweep_pass_check(struct core *core);
 /* Returns true if this node can reach every storage node. */
 bool sweep_reaches_all(const struct core *core);
+/* Returns true if keys may be arriving behind the position of a pass. */
+bool sweep_is_recovering(const struct core *core);
 void sweep_pass_free(struct sweep *sweep);
 
 #endif

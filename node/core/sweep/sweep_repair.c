@@ -2,13 +2,18 @@
  * the writers that no member knows. A further pass frees their chunks, and those of files that had
  * just changed; it visits only the files of which the first has kept something. Before each pass,
  * the records of the lately retired sessions are read, to tell the processes that have ended from
- * the mounts that may return. */
+ * the mounts that may return.
+ *
+ * A pass over all files stores its position, and continues there after a restart or an outage. The
+ * position only says where to go on: each chunk is judged when the pass reaches it. */
 #include "core/sweep/sweep_repair.h"
 
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/sweep/grace.h"
+#include "core/sweep/sweep_marks.h"
+#include "core/sweep/sweep_pass.h"
 #include "core/view/view.h"
 #include "wire/reports.h"
 
@@ -17,10 +22,14 @@ enum {
     COMPARE_WAIT_MS = 45000 /* a comparison can time out once, and be repeated */
 };
 
+/* The position of a pass that has ended, from which only the kept files are left to visit. */
+#define POSITION_AT_END KEY_PAGES "g"
+
 static void set_state(struct core *core, enum sweep_repair_state state, unsigned pause_ms)
 {
     struct sweep_repair *repair = &core->retire->sweep.repair;
     repair->state = state;
+    repair->is_unfinished = state != REPAIR_DONE;
     repair->not_before_us = core->now_us + pause_ms * UINT64_C(1000);
 }
 
@@ -31,18 +40,48 @@ static bool is_in_layouts(const struct core *core)
            (layout_find(view_oldest(core), core->id) || layout_find(view_newest(core), core->id));
 }
 
+static void want_passes(struct core *core)
+{
+    core->retire->sweep.repair.passes = 0;
+    set_state(core, is_in_layouts(core) ? REPAIR_WANTED : REPAIR_DONE, 0);
+    sweep_commit(core, &(struct batch){0}, true);
+}
+
 void sweep_repair_request(struct core *core)
 {
     if (!protocol_allows(core, PROTOCOL_IN_USE))
         return;
-    core->retire->sweep.repair.passes = 0;
-    set_state(core, is_in_layouts(core) ? REPAIR_WANTED : REPAIR_DONE, 0);
+    sweep_set_repair_progress(&core->retire->sweep, NULL);
+    want_passes(core);
 }
 
-bool sweep_repair_has_begun(const struct core *core)
+void sweep_repair_continue(struct core *core)
 {
-    enum sweep_repair_state state = core->retire->sweep.repair.state;
-    return state == REPAIR_RUNNING || state == REPAIR_DONE;
+    const struct sweep_repair *repair = &core->retire->sweep.repair;
+    if (repair->state == REPAIR_RUNNING || repair->state == REPAIR_DONE)
+        return;
+    if (repair->progress.position != NULL)
+        want_passes(core);
+    else
+        retire_sweep_again(core);
+}
+
+bool sweep_repair_is_running(const struct core *core)
+{
+    return core->retire->sweep.repair.state == REPAIR_RUNNING;
+}
+
+struct open_round sweep_repair_round(const struct core *core)
+{
+    return core->retire->sweep.repair.round;
+}
+
+void sweep_repair_set_round(struct core *core, struct open_round round)
+{
+    if (!sweep_is_resumable(core))
+        return;
+    core->retire->sweep.repair.round = round;
+    sweep_commit(core, &(struct batch){0}, true);
 }
 
 bool sweep_repair_has_ended(const struct core *core, const struct session *session)
@@ -118,7 +157,12 @@ void sweep_repair_on_pass(struct core *core, bool complete)
     repair->examined = 0;
     bool can_do_more =
         !complete || kept[KEPT_UNTIL_FENCED] + kept[KEPT_RECENT] + kept[KEPT_UNKNOWN];
-    if (can_do_more && ++repair->passes < REPAIR_PASSES_MAX)
+    bool repeats = can_do_more && ++repair->passes < REPAIR_PASSES_MAX;
+    if (complete ? repeats && sweep->kept_files.is_incomplete : sweep_is_recovering(core))
+        sweep_set_repair_progress(sweep, NULL);
+    else if (complete)
+        sweep_set_repair_progress(sweep, blob_copy(slice_str(POSITION_AT_END)));
+    if (repeats)
         set_state(core, REPAIR_WANTED,
                   kept[KEPT_RECENT] + kept[KEPT_UNKNOWN] ? SWEEP_RECENT_MS : 0);
     else

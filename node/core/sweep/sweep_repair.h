@@ -4,11 +4,16 @@
 #define TOYSTORE_CORE_SWEEP_SWEEP_REPAIR_H
 
 #include "core/state/state.h"
+#include "rules/interruption.h"
 
 /* Starts a repair's passes, or starts them anew. Does nothing before protocol version 6. */
 void sweep_repair_request(struct core *core);
-/* Returns true if a repair's pass is running, or its last one is done. */
-bool sweep_repair_has_begun(const struct core *core);
+/* Goes on with the passes of the last request, from the stored position if there is one. */
+void sweep_repair_continue(struct core *core);
+bool sweep_repair_is_running(const struct core *core);
+/* Read and store the open round, which is in one record with the position of its sweep. */
+struct open_round sweep_repair_round(const struct core *core);
+void sweep_repair_set_round(struct core *core, struct open_round round);
 struct repair_report;
 /* Adds the progress and the result of the last request to the reply to Round. The progress includes
  * `other_pages`, which other jobs have read for the repair. */

@@ -1,6 +1,7 @@
 # Each job counts its work at two sizes of the store, so that one that starts to grow fails here.
 # The value is the function that the test wraps, if any.
 foreach name, wrapped : {'check_attempts': 'survey_start', 'check_size': 'base_realloc', 'clean_end': '',
+                         'check_restarts': 'scan_item_encode', 'repair_restarts': '',
                          'differences': '', 'early_expiry': 'body_measure', 'repair_pace': '', 'start': '',
                          'usage_size': 'base_realloc'}
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
