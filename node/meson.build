@@ -309,6 +309,7 @@ core_names = [
   'core/check/suspects.c',
   'core/check/versions.c',
   'core/check/views.c',
+  'core/check/waiting.c',
   'core/history/barrier.c',
   'core/history/barrier_serve.c',
   'core/history/deferred.c',

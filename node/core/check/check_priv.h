@@ -606,8 +606,16 @@ bool check_awaits_merge(const struct core *core);
 struct check *check_find(const struct core *core, uint64_t id);
 /* Goes on with a check that has waited. */
 void check_continue(struct core *core, struct check *check);
-/* Like check_continue(), but in a later step. */
-void check_wake(struct core *core, struct check *check);
+/* Frees a check that has ended, once its job has. */
+void check_release(struct core *core, struct check *check);
+bool check_may_write(const struct check *check, const struct session *session);
+
+/* ---- waiting.c ---- */
+
+/* Calls check_continue() at this time, in a later step. */
+void check_wake(struct core *core, struct check *check, uint64_t at_us);
+/* Returns for how long the check waits: the more work a failure would throw away, the longer. */
+uint64_t check_patience_us(const struct check *check);
 /* Returns true if the check may send a request now. Otherwise it is continued when it may. */
 bool check_may_ask(struct core *core, struct check *check);
 /* Notes that a request or a job has got somewhere. All deadlines count from that. */
@@ -619,8 +627,6 @@ bool check_may_retry(const struct core *core, const struct check *check, struct 
 /* Like check_may_retry() with check->retry, but also calls `again` after a pause. */
 bool check_retry_later(struct core *core, struct check *check,
                        void (*again)(struct core *core, struct timer *timer));
-/* Frees a check that has ended, once its job has. */
-void check_release(struct core *core, struct check *check);
 /* Notes progress and paces an automatic check, after the answer to a request that was sent at
  * `asked_us`. */
 void check_on_answer(struct core *core, struct check *check, uint64_t asked_us);
@@ -628,7 +634,6 @@ void check_on_answer(struct core *core, struct check *check, uint64_t asked_us);
 __attribute__((format(printf, 2, 3))) void check_fail(struct check *check, const char *format, ...);
 void check_fail_at_node(struct core *core, struct check *check, node_id node,
                         enum toystore_status status);
-bool check_may_write(const struct check *check, const struct session *session);
 
 static inline bool check_is_whole(const struct check *check)
 {

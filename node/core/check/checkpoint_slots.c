@@ -14,7 +14,7 @@ static void wake_waiting(struct core *core, enum checkpoint_slot slot)
     POOL_EACH(check, &core->checker->checks)
     if (!check->is_ended && check->problem[0] == '\0' && check->checkpoint.slot == slot &&
         check->checkpoint.file == FILE_UNCLAIMED)
-        check_wake(core, check);
+        check_wake(core, check, core->now_us);
 }
 
 bool slot_claim(struct core *core, struct check *check)
