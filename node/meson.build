@@ -334,6 +334,7 @@ core_names = [
   'core/history/verify.c',
   'core/history/verify_judge.c',
   'core/history/verify_page.c',
+  'core/sweep/retire_forget.c',
   'core/sweep/retire_judge.c',
   'core/sweep/retire_propose.c',
   'core/sweep/retire_step.c',

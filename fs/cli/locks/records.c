@@ -3,9 +3,12 @@
  * no quorum, no other is started. */
 #include "cli/locks/survey.h"
 
+#include "wire/session_day.h"
+
 #include <stdio.h>
 
 enum { READS_MAX = 64 }; /* in flight, and in a page of the listing */
+enum { SESSIONS_PAGE = 1000 };
 
 struct reader {
     struct lock_survey *survey;
@@ -19,6 +22,9 @@ struct reader {
     enum toystore_status failure;
     struct map sessions; /* to `retired` or `in_force` */
     char retired, in_force;
+    struct buf ranges; /* struct session: the retired ranges of days */
+    uint64_t ranges_after;
+    bool has_all_ranges;
 };
 
 static bool is_working(const struct reader *reader)
@@ -104,6 +110,42 @@ static void read_on_session(void *arg, const struct toystore_result *result)
     end_request(reader, result->status);
 }
 
+static void ranges_on_page(void *arg, const struct toystore_result *result)
+{
+    struct reader *reader = arg;
+    for (size_t i = 0; i < result->entry_count; i++) {
+        struct slice name = slice_from(result->entries[i].name);
+        struct session session = {0};
+        reader->ranges_after = result->entries[i].cookie;
+        for (size_t at = 0; name.size == 2 * sizeof session && at < name.size; at++)
+            session.bytes[at / 2] =
+                (uint8_t)(session.bytes[at / 2] << 4 | (hex_value(name.data[at]) & 15));
+        if (session_is_range(&session))
+            buf_append(&reader->ranges, &session, sizeof session);
+    }
+    reader->has_all_ranges = !result->more;
+    end_request(reader, result->status);
+}
+
+/* Returns true if the session has no record because a retired range stands for it. */
+static bool is_in_range(struct reader *reader, const struct session *session)
+{
+    while (session_day(session) != SESSION_UNDATED && !reader->has_all_ranges &&
+           is_working(reader)) {
+        struct toystore_request list = {.type = TOYSTORE_LIST,
+                                        .key = {KEY_SESSIONS, strlen(KEY_SESSIONS) - 1},
+                                        .after = reader->ranges_after,
+                                        .limit = SESSIONS_PAGE};
+        submit(reader, list, ranges_on_page, reader);
+        store_io_run(&reader->survey->io, &reader->is_idle);
+    }
+    struct slice ranges = buf_slice(&reader->ranges);
+    for (size_t at = 0; at < ranges.size; at += sizeof *session)
+        if (session_range_covers((const struct session *)(ranges.data + at), session))
+            return true;
+    return false;
+}
+
 /* Returns true if the cluster has retired `session`. Only reads its record, because a
  * TOYSTORE_ENDED request would make the nodes retire a silent session. */
 static bool is_retired(struct reader *reader, struct slice session)
@@ -116,7 +158,8 @@ static bool is_retired(struct reader *reader, struct slice session)
                read_on_session, &read);
         store_io_run(&reader->survey->io, &reader->is_idle);
     }
-    return map_get(&reader->sessions, session) == &reader->retired;
+    return map_get(&reader->sessions, session) == &reader->retired ||
+           is_in_range(reader, (const struct session *)session.data);
 }
 
 static void drop_retired(struct reader *reader, struct lock_record *record)
@@ -154,4 +197,5 @@ void survey_read_records(struct lock_survey *survey)
         store_io_give_up(&survey->io);
     }
     map_free(&reader.sessions);
+    buf_free(&reader.ranges);
 }

@@ -201,8 +201,9 @@ void writers_handle(struct core *core, const struct rpc_request *request)
         session_item_encode(&sessions, &(struct session_item){inbound->session});
         reply.sessions.count++;
     }
-    reply.damage = tree_marked_count(core) + body_status_counts(core).missing;
-    for (uint32_t p = 0; p < view_partition_count(core); p++) {
+    if (core->config.storing)
+        reply.damage = tree_marked_count(core) + body_status_counts(core).missing;
+    for (uint32_t p = 0; core->config.storing && p < view_partition_count(core); p++) {
         reply.keys += tree_key_count(core, p);
         reply.damage += view_mute(core, p);
     }

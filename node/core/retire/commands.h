@@ -1,7 +1,7 @@
 /* commands: the sessions of programs that write through `Call` without being members, such as the
  * command line. Such a session lasts as long as its connection.
  *
- * A retired session is remembered for ever, so it is retired only if the connection ends while it
+ * A retired session is remembered for weeks, so it is retired only if the connection ends while it
  * has unpublished chunks, or if this node ends first (PROTOCOL 8, "Session retirement"). */
 #ifndef TOYSTORE_CORE_RETIRE_COMMANDS_H
 #define TOYSTORE_CORE_RETIRE_COMMANDS_H

@@ -53,12 +53,9 @@ void in_use_handle(struct core *core, const struct rpc_request *request)
                .finished = has_finished ? own : 0});
 }
 
-void in_use_ask(struct core *core, const struct op_id *file, const struct session *sessions,
-                size_t count, members_done_fn *done, uint64_t handle)
+node_id *in_use_members(const struct core *core, size_t *ret_count)
 {
     size_t member_count;
-    struct buf items = {0};
-    assert(count <= IN_USE_SESSIONS_MAX);
     node_id *members = view_everybody(core, &member_count);
     members = base_realloc(members, (member_count + members_count(core)) * sizeof *members);
     for (size_t i = 0; i < members_count(core); i++) {
@@ -67,6 +64,17 @@ void in_use_ask(struct core *core, const struct op_id *file, const struct sessio
         if (!member->storing && member->state != TOYSTORE_LEFT && !is_fenced)
             members[member_count++] = member->id;
     }
+    *ret_count = member_count;
+    return members;
+}
+
+void in_use_ask(struct core *core, const struct op_id *file, const struct session *sessions,
+                size_t count, members_done_fn *done, uint64_t handle)
+{
+    size_t member_count;
+    struct buf items = {0};
+    assert(count <= IN_USE_SESSIONS_MAX);
+    node_id *members = in_use_members(core, &member_count);
     for (size_t i = 0; i < count; i++)
         session_item_encode(&items, &(struct session_item){.session = sessions[i]});
     members_call(core, members, member_count, METHOD_IN_USE,

@@ -18,6 +18,10 @@ struct in_use {
     uint64_t finished; /* bit i: it belongs to a mount that has nothing to publish in the file */
 };
 
+/* Returns the storage nodes, and the clients that have neither left nor been fenced. The caller
+ * frees the array. */
+node_id *in_use_members(const struct core *core, size_t *ret_count);
+
 /* Calls `done` exactly once, never before it returns; pass its answers to in_use_evaluate(). */
 void in_use_ask(struct core *core, const struct op_id *file, const struct session *sessions,
                 size_t count, members_done_fn *done, uint64_t handle);

@@ -32,6 +32,8 @@ void retire_free(struct retire *retire)
     map_free(&retire->clean_sessions);
     map_free(&retire->end.unpublished);
     map_free(&retire->noted);
+    free(retire->forgetting.batch);
+    free(retire->ranges);
     free(retire->list);
     free(retire->marks);
     free(retire->swept_us);
@@ -68,9 +70,22 @@ static bool session_of_key(struct slice key, struct session *ret)
 
 /* ---- the list ---- */
 
-bool retire_noted(const struct core *core, const struct session *session)
+bool retire_covers(const struct core *core, const struct session *session)
+{
+    for (size_t i = 0; i < core->retire->range_count; i++)
+        if (session_range_covers(&core->retire->ranges[i], session))
+            return true;
+    return false;
+}
+
+static bool is_listed(const struct core *core, const struct session *session)
 {
     return map_get(&core->retire->noted, session_slice(session)) != NULL;
+}
+
+bool retire_noted(const struct core *core, const struct session *session)
+{
+    return is_listed(core, session) || retire_covers(core, session);
 }
 
 bool retire_refuses(const struct core *core, const struct op_id *op)
@@ -88,10 +103,34 @@ struct hash128 retire_digest(const struct core *core)
     return core->retire->digest;
 }
 
+static void digest_toggle(struct retire *retire, const struct session *session)
+{
+    struct hash128 digest = hash128(session_slice(session));
+    hash128_xor(&retire->digest, &digest);
+}
+
+/* Nodes forget covered sessions at different times, so the digest leaves them out at once. */
+static void add_range(struct core *core, const struct session *range)
+{
+    struct retire *retire = core->retire;
+    size_t kept = 0;
+    for (size_t i = 0; i < retire->count; i++)
+        if (session_range_covers(range, &retire->list[i]) && !retire_covers(core, &retire->list[i]))
+            digest_toggle(retire, &retire->list[i]);
+    for (size_t i = 0; i < retire->range_count; i++)
+        if (!session_range_covers(range, &retire->ranges[i]))
+            retire->ranges[kept++] = retire->ranges[i];
+    retire->ranges = base_realloc(retire->ranges, (kept + 1) * sizeof *retire->ranges);
+    retire->ranges[kept] = *range;
+    retire->range_count = kept + 1;
+    retire->range_changes++;
+}
+
+/* A covered session is listed too, so that its row and its record are deleted. */
 void retire_note(struct core *core, const struct session *session)
 {
     struct retire *retire = core->retire;
-    if (retire_noted(core, session))
+    if (is_listed(core, session))
         return;
     if (retire->count == retire->capacity) {
         retire->capacity = retire->capacity ? retire->capacity * 2 : 64;
@@ -106,8 +145,11 @@ void retire_note(struct core *core, const struct session *session)
     retire->swept_us[retire->count] = 0;
     retire->list[retire->count++] = *session;
     map_put(&retire->noted, session_slice(session), retire);
-    struct hash128 digest = hash128(session_slice(session));
-    hash128_xor(&retire->digest, &digest);
+    if (retire_covers(core, session))
+        return;
+    digest_toggle(retire, session);
+    if (session_is_range(session))
+        add_range(core, session);
 }
 
 void retire_restore(struct core *core, struct slice meta_key, struct slice value)
@@ -124,18 +166,69 @@ void retire_restore(struct core *core, struct slice meta_key, struct slice value
     core->retire->swept_us[at] = core->now_us;
 }
 
-void retire_add(struct batch *batch, const struct session *session, enum retire_mark mark)
+static struct slice row_key(char name[sizeof META_SESSION + SESSION_TEXT_SIZE],
+                            const struct session *session)
 {
     static const char digits[] = "0123456789abcdef";
-    char name[sizeof META_SESSION + SESSION_TEXT_SIZE];
     char *at = name + sizeof META_SESSION - 1;
     memcpy(name, META_SESSION, sizeof META_SESSION - 1);
     for (size_t i = 0; i < SESSION_SIZE; i++) {
         *at++ = digits[session->bytes[i] >> 4];
         *at++ = digits[session->bytes[i] & 15];
     }
-    batch_put(batch, TOYSTORE_META, slice_of(name, (size_t)(at - name)),
+    return slice_of(name, (size_t)(at - name));
+}
+
+void retire_add(struct batch *batch, const struct session *session, enum retire_mark mark)
+{
+    char name[sizeof META_SESSION + SESSION_TEXT_SIZE];
+    batch_put(batch, TOYSTORE_META, row_key(name, session),
               slice_of(&(char){(char)('1' + mark)}, 1));
+}
+
+/* `kept_before[n]`: how many of the first n entries of the list stay. */
+static void move_indexes(struct retire *retire, const size_t *kept_before)
+{
+    struct sweep *sweep = &retire->sweep;
+    size_t *counts[] = {&retire->in_force, &sweep->upto, &sweep->aging, &sweep->repair.examined};
+    for (size_t i = 0; i < ARRAY_COUNT(counts); i++)
+        *counts[i] = kept_before[*counts[i]];
+    MAP_VALUES (struct teller, teller, &retire->tellers) {
+        if (teller->is_client)
+            continue;
+        teller->told = kept_before[teller->told];
+        teller->sent = kept_before[teller->sent];
+    }
+    sweep->unclean = 0;
+    retire->told_more = true;
+}
+
+void retire_remove(struct core *core, const bool *is_forgotten)
+{
+    struct retire *retire = core->retire;
+    struct batch batch = {0};
+    size_t *kept_before = base_alloc((retire->count + 1) * sizeof *kept_before), kept = 0;
+    assert(retire->sweep.state == PASS_NONE && !retire->sweep.reads_session);
+    for (size_t i = 0; i < retire->count; kept_before[++i] = kept) {
+        char name[sizeof META_SESSION + SESSION_TEXT_SIZE];
+        if (is_forgotten[i]) {
+            assert(retire_covers(core, &retire->list[i]));
+            batch_remove(&batch, TOYSTORE_META, row_key(name, &retire->list[i]));
+            map_remove(&retire->noted, session_slice(&retire->list[i]));
+            map_remove(&retire->sweep.repair.ended, session_slice(&retire->list[i]));
+            continue;
+        }
+        retire->list[kept] = retire->list[i];
+        retire->marks[kept] = retire->marks[i];
+        retire->swept_us[kept] = retire->swept_us[i];
+        retire->again[kept++] = retire->again[i];
+    }
+    retire->count = kept;
+    move_indexes(retire, kept_before);
+    free(kept_before);
+    if (core->config.storing && batch.count > 0)
+        disk_commit(core, &batch, false, (struct resume){0});
+    batch_free(&batch);
 }
 
 static void recorded(struct core *core, const struct core_event *event, struct resume resume)

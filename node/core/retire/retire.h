@@ -1,6 +1,7 @@
 /* retire: sessions whose process has ended, or is taken for dead, and in whose name nothing new is
  * begun any more (PROTOCOL 8 Retiring). A session is retired by a put of .toystore/sessions/ID;
- * every storing member notes it for ever: twelve bytes each, and some hundred in memory. */
+ * every storing member notes it, until a retired range of days stands for it (wire/session_day.h).
+ */
 #ifndef TOYSTORE_CORE_RETIRE_H
 #define TOYSTORE_CORE_RETIRE_H
 
@@ -21,10 +22,12 @@ void retire_start(struct core *core);
 void retire_restore(struct core *core, struct slice meta_key, struct slice value);
 /* Its operations are refused here. All that is noted is durable. */
 bool retire_noted(const struct core *core, const struct session *session);
+/* Returns true if a noted range of days contains the session, or the smaller range. */
+bool retire_covers(const struct core *core, const struct session *session);
 /* Is this op (sequence 0: none) of one that is? Then nothing is begun on behalf of it. */
 bool retire_refuses(const struct core *core, const struct op_id *op);
 size_t retire_count(const struct core *core);
-/* Over all that is noted, in any order. */
+/* Over all that is noted and that no range covers, in any order. */
 struct hash128 retire_digest(const struct core *core);
 /* For the replica: what is stored may be .toystore/sessions/ID. The note goes into the batch of the
  * record, and counts once that is durable. */
@@ -69,6 +72,10 @@ void retire_sweep_again(struct core *core);
 
 /* ---- whose sessions they are (session.c) ---- */
 
+/* Dates the session of a new core, and its later ones. Only dated sessions can be forgotten. */
+void session_date(struct core *core, int64_t wall_us);
+/* Takes a new session if a wrong clock has dated this one into a retired range. */
+void session_leave_ranges(struct core *core);
 /* `old` was retired: if it is this node's still, the node goes on under a new one. */
 void session_renew(struct core *core, const struct session *old);
 /* A chunk is going to be stored under this session, or a lock taken. */

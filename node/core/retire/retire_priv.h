@@ -6,6 +6,7 @@
 #include "core/state/state.h"
 #include "rules/interruption.h"
 #include "rules/key.h"
+#include "wire/session_day.h"
 
 enum {
     RETIRE_STEP_MS = 100,         /* how often what is due is looked at, besides events */
@@ -63,6 +64,8 @@ struct teller {
     struct session process; /* that was told */
     bool compared;          /* its digest was asked for; else nothing is known of it */
     bool telling;
+    bool is_client;         /* it is told only the ranges, and `told` counts their changes */
+    size_t sent;            /* what `told` becomes with the reply */
     size_t told;            /* of the list: it has noted the first so many, durable ... */
     uint32_t newest;        /* ... and knew no newer layout then */
     struct hash128 learned; /* its digest when it had told all that it had */
@@ -200,6 +203,14 @@ struct sweep {
     uint64_t keys_read, files_read, pages_read, deleted; /* since the start */
 };
 
+/* sweep/retire_forget.c */
+struct forgetting {
+    enum { FORGET_IDLE, FORGET_ASKING, FORGET_DELETING, FORGET_DELETED } state;
+    uint64_t due_us;
+    struct session *batch;
+    size_t count, capacity, deleted; /* of the batch; the records of the first `deleted` are gone */
+};
+
 /* clean_end.c */
 struct clean_end {
     struct map unpublished; /* the sequence numbers of this session's pieces, as a set */
@@ -216,7 +227,10 @@ struct retire {
     uint64_t *swept_us;   /* when it got MARK_SWEPT, or was restored */
     bool *again;          /* it was due in an earlier process, or swept before a repair */
     size_t count, capacity;
+    struct session *ranges; /* those of the list that no other range covers */
+    size_t range_count, range_changes;
     struct hash128 digest;
+    struct forgetting forgetting;
     struct sweep sweep;
     uint64_t started_us;
     struct map commands;         /* session -> struct command; commands.c */
@@ -244,6 +258,9 @@ struct retire {
 /* retire.c: adds the note to a durable batch; retire_note once that is committed. */
 void retire_add(struct batch *batch, const struct session *session, enum retire_mark mark);
 void retire_note(struct core *core, const struct session *session);
+/* Removes the entries of the list for which `is_forgotten` is set, which ranges must cover, from
+ * memory and disk. No pass may be running, and no session's record being read. */
+void retire_remove(struct core *core, const bool *is_forgotten);
 void retire_record(struct core *core, const struct session *session);
 void retire_tell_init(struct retire *retire);
 void retire_tell_free(struct retire *retire);
@@ -254,6 +271,8 @@ void retire_key(char name[SESSION_KEY_SIZE], const struct session *session);
 void retire_wake(struct core *core); /* looks at what is due, soon */
 /* So many of the list every member of the live layouts has noted. */
 size_t retire_complete(const struct core *core);
+/* retire_forget.c */
+void retire_forget(struct core *core);
 /* retire_sweep.c */
 void retire_sweep(struct core *core);
 void retire_sweep_free(struct retire *retire);

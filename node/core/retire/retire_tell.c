@@ -106,7 +106,8 @@ static void judge_in_force(struct core *core)
 bool retire_in_force(const struct core *core, const struct session *session)
 {
     for (size_t i = 0; i < core->retire->in_force; i++)
-        if (session_compare(&core->retire->list[i], session) == 0)
+        if (session_compare(&core->retire->list[i], session) == 0 ||
+            session_range_covers(&core->retire->list[i], session))
             return true;
     return false;
 }
@@ -132,8 +133,9 @@ size_t retire_complete(const struct core *core)
 
 /* ---- telling ---- */
 
-static void told(struct core *core, uint64_t id, uint64_t upto, const struct rpc_answer *answer)
+static void told(struct core *core, uint64_t id, uint64_t index, const struct rpc_answer *answer)
 {
+    (void)index;
     struct retire *retire = core->retire;
     struct teller *teller = teller_of(core, id);
     struct retired_reply reply;
@@ -144,7 +146,7 @@ static void told(struct core *core, uint64_t id, uint64_t upto, const struct rpc
     teller->compared = true;
     teller->newest = reply.newest;
     retire->told_more = true;
-    teller->told = max_size(teller->told, upto);
+    teller->told = max_size(teller->told, teller->sent);
     if (same_digest(&reply.digest, &retire->digest))
         teller->told = retire->count;
     retire_wake(core);
@@ -164,24 +166,41 @@ static void tell(struct core *core, struct teller *teller)
                           .sessions = {(uint32_t)(upto - teller->told), buf_slice(&items)}});
     buf_free(&items);
     teller->telling = true;
-    rpc_call(core, teller->id, METHOD_RETIRED, params, TELL_TIMEOUT_MS, told, teller->id, upto);
+    teller->sent = upto;
+    rpc_call(core, teller->id, METHOD_RETIRED, params, TELL_TIMEOUT_MS, told, teller->id, 0);
 }
 
 static void client_told(struct core *core, uint64_t id, uint64_t index,
                         const struct rpc_answer *answer)
 {
+    struct teller *teller = teller_of(core, id);
     (void)index;
-    (void)answer;
-    teller_of(core, id)->telling = false;
+    teller->telling = false;
+    if (answer->status == TOYSTORE_OK)
+        teller->told = teller->sent;
 }
 
 /* A client that lives, and was taken for dead: it goes on under another session, the sooner the
- * better. */
+ * better. Every client needs the ranges, to date its sessions outside them. */
 static void tell_client(struct core *core, struct teller *teller, const struct session *session)
 {
+    const struct retire *retire = core->retire;
     struct buf items = {0};
-    session_item_encode(&items, &(struct session_item){.session = *session});
-    struct blob *params = RPC_PARAMS(retired_request, {.sessions = {1, buf_slice(&items)}});
+    uint32_t count = 0;
+    bool is_retired = retire_noted(core, session);
+    if (session_compare(&teller->process, session) != 0)
+        teller->told = 0;
+    teller->process = *session;
+    teller->is_client = true;
+    teller->sent = retire->range_changes;
+    if (!is_retired && teller->told == teller->sent)
+        return;
+    for (; count < min_size(retire->range_count, RETIRE_PAGE - 1); count++)
+        session_item_encode(&items, &(struct session_item){.session = retire->ranges[count]});
+    if (is_retired)
+        session_item_encode(&items, &(struct session_item){.session = *session});
+    struct blob *params =
+        RPC_PARAMS(retired_request, {.sessions = {count + is_retired, buf_slice(&items)}});
     buf_free(&items);
     teller->telling = true;
     rpc_call(core, teller->id, METHOD_RETIRED, params, TELL_TIMEOUT_MS, client_told, teller->id,
@@ -192,7 +211,7 @@ static void look_at(struct core *core, const struct member *member)
 {
     if (!rpc_reachable(core, member->id))
         return;
-    if (!member->storing && !retire_noted(core, &member->session))
+    if (!member->storing && !retire_noted(core, &member->session) && core->retire->range_count == 0)
         return;
     struct teller *teller = teller_of(core, member->id);
     if (teller->telling)
@@ -210,8 +229,20 @@ static void look_at(struct core *core, const struct member *member)
         tell(core, teller);
 }
 
+static void forget_former_client(struct core *core)
+{
+    struct map *tellers = &core->retire->tellers;
+    MAP_VALUES (struct teller, teller, tellers) {
+        if (teller->is_client && !teller->telling && members_find(core, teller->id) == NULL) {
+            free(map_remove(tellers, slice_of(&teller->id, sizeof teller->id)));
+            return;
+        }
+    }
+}
+
 void retire_tell(struct core *core)
 {
+    forget_former_client(core);
     for (size_t i = 1; i < members_count(core); i++)
         if (members_alive(core, members_at(core, i)->id))
             look_at(core, members_at(core, i));
@@ -269,12 +300,29 @@ static void note_all(struct core *core, const struct rpc_request *request,
     disk_commit(core, &batch, serving->count != 0, resume_to(noted, handle, 0));
 }
 
+/* A client sweeps nothing, so it forgets at once what the range covers. */
+static void note_range_as_client(struct core *core, const struct session *range)
+{
+    const struct retire *retire = core->retire;
+    retire_note(core, range);
+    bool *is_covered = base_alloc(retire->count * sizeof *is_covered);
+    for (size_t i = 0; i < retire->count; i++)
+        is_covered[i] = retire_covers(core, &retire->list[i]);
+    retire_remove(core, is_covered);
+    free(is_covered);
+}
+
 static void hear_as_client(struct core *core, const struct retired_request *in)
 {
     struct cursor cursor = cursor_of(in->sessions.items);
     struct session_item item;
-    for (uint32_t i = 0; i < in->sessions.count && session_item_read(&cursor, &item); i++)
-        session_renew(core, &item.session);
+    for (uint32_t i = 0; i < in->sessions.count && session_item_read(&cursor, &item); i++) {
+        if (session_is_range(&item.session))
+            note_range_as_client(core, &item.session);
+        else
+            session_renew(core, &item.session);
+    }
+    session_leave_ranges(core);
 }
 
 void retire_handle(struct core *core, const struct rpc_request *request)

@@ -60,6 +60,27 @@ static void add_past(struct core *core, const struct session *session)
     core->past[core->past_count++] = *session;
 }
 
+void session_date(struct core *core, int64_t wall_us)
+{
+    session_set_day(&core->session, session_day_at(wall_us));
+}
+
+/* The clock may be wrong, so this takes the first day from today on that no range covers. */
+static void date_outside_ranges(struct core *core)
+{
+    int day = session_day_at((int64_t)core_cluster_us(core));
+    do
+        session_set_day(&core->session, day++);
+    while (retire_covers(core, &core->session));
+}
+
+void session_leave_ranges(struct core *core)
+{
+    struct session own = core->session;
+    if (retire_covers(core, &own))
+        session_renew(core, &own);
+}
+
 void session_renew(struct core *core, const struct session *old)
 {
     if (session_compare(&core->session, old) != 0)
@@ -71,7 +92,10 @@ void session_renew(struct core *core, const struct session *old)
         add_past(core, &core->session);
     map_put(&core->retire->earlier_sessions, slice_of(old->bytes, SESSION_SIZE), core->retire);
     core->session_stored = false;
+    bool is_dated = session_day(old) != SESSION_UNDATED;
     prng_bytes(&core->prng, core->session.bytes, SESSION_SIZE);
+    if (is_dated)
+        date_outside_ranges(core);
     core->self.session = core->session;
     swim_update_self(core);
 }

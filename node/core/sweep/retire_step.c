@@ -1,6 +1,6 @@
 /* retire_step: looks, every so often and when something has changed, at which sessions are to be
  * retired, whom to tell, and what can be swept. Enters from boot and retire_wake; leaves to
- * retire_propose.c, retire_tell.c and retire_sweep.c. */
+ * retire_propose.c, retire_tell.c, retire_forget.c and retire_sweep.c. */
 #include "core/retire/commands.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
@@ -20,7 +20,9 @@ static void step(struct core *core, struct timer *timer)
     bool has_commands = commands_check(core, retire_command);
     retire_propose(core);
     if (core->config.storing) {
+        session_leave_ranges(core);
         retire_tell(core);
+        retire_forget(core);
         retire_sweep(core);
     } else if (!has_commands) {
         timer_cancel(core, timer);
@@ -42,6 +44,7 @@ void retiring_free(struct retire *retire)
 void retire_start(struct core *core)
 {
     core->retire->started_us = core->now_us;
+    session_leave_ranges(core);
     session_retire_past(core);
     if (core->config.storing)
         timer_set_after_ms(core, &core->retire->due_timer, RETIRE_STEP_MS, step);

@@ -109,7 +109,9 @@ static void end_on_read(struct core *core, uint64_t index, const struct toystore
     struct sweep *sweep = &core->retire->sweep;
     struct batch batch = {0};
     sweep->reads_session = false;
-    if (grace_end_of(result) == SESSION_CLEAN) {
+    if (session_is_range(&core->retire->list[index])) {
+        sweep_mark(core, &batch, index, MARK_SWEPT); /* its sessions have their own marks */
+    } else if (grace_end_of(result) == SESSION_CLEAN) {
         sweep_mark(core, &batch, index, MARK_DEFERRED);
         core_log(core, LOG_DEBUG, "a retired session has ended cleanly, and starts no sweep");
     } else {

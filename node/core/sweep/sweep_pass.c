@@ -24,9 +24,15 @@ static void advance(struct core *core);
 
 /* ---- the sessions of the pass ---- */
 
+/* In a repair, a range stands for the sessions that have been forgotten. The ranges sort last. */
 static struct sweeping *sweeping(const struct sweep *sweep, const struct session *session)
 {
-    return map_get(&sweep->sessions, slice_of(session->bytes, SESSION_SIZE));
+    struct sweeping *own = map_get(&sweep->sessions, session_slice(session)), *range = NULL;
+    size_t at = own == NULL && sweep->repairs ? sweep->sessions.count : 0;
+    while (at > 0 && session_is_range(&sweep->sorted[--at]) && (range == NULL || !range->due))
+        if (session_range_covers(&sweep->sorted[at], session))
+            range = map_get(&sweep->sessions, session_slice(&sweep->sorted[at]));
+    return own != NULL ? own : range;
 }
 
 bool sweep_is_due(const struct core *core, const struct session *session)
@@ -282,7 +288,7 @@ static bool mark_sessions(struct core *core, struct batch *batch)
     const struct sweep *sweep = &retire->sweep;
     bool is_any_left = false;
     for (size_t i = 0; i < sweep->upto; i++) {
-        const struct sweeping *session = sweeping(sweep, &retire->list[i]);
+        const struct sweeping *session = map_get(&sweep->sessions, session_slice(&retire->list[i]));
         if (session == NULL || (sweep->revisits && retire->marks[i] != MARK_KEPT))
             continue;
         sweep_mark(core, batch, i, session->left ? MARK_KEPT : MARK_SWEPT);

@@ -2,6 +2,7 @@
 # The value is the function that the test wraps, if any.
 foreach name, wrapped : {'check_attempts': 'survey_start', 'check_size': 'base_realloc', 'clean_end': '',
                          'check_restarts': 'scan_item_encode', 'repair_restarts': '',
+                         'retired_sessions': 'core_start',
                          'differences': '', 'early_expiry': 'body_measure', 'repair_pace': '', 'start': '',
                          'usage_size': 'base_realloc'}
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
