@@ -326,7 +326,7 @@ int check_after_repair(struct cli *cli, bool retries)
         retry_unanswered(cli, original, &report);
     while (repair_listed(cli, original, &report))
         continue;
-    if (report.summary.problem.size == 0)
+    if (retries && report.summary.problem.size == 0) /* see repair_run() for the other rounds */
         repair_close(cli->client.remote);
     use_connection(cli, original, original);
     print_findings(stderr, "toystore: ", &report);

@@ -65,5 +65,9 @@ int repair_run(struct remote *remote, const char *node, bool json)
     }
     if (terminal)
         repair_print_bar(&round);
-    return end(&round, json, terminal);
+    int status = end(&round, json, terminal);
+    /* What the nodes could not do needs a new round, unless one of them was missing. */
+    if (status != 0 && round.unreached == 0)
+        repair_close(remote);
+    return status;
 }

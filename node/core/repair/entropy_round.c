@@ -26,13 +26,14 @@ static void begin_comparing(struct core *core)
     filler_retry(core);
 }
 
-/* The commit of scrub_begin() also makes the request to the body store durable. */
+/* The commit of scrub_begin() also makes the other requests durable. */
 static void begin(struct core *core)
 {
     core_log(core, LOG_INFO, "starting a round of repair, as requested");
     begin_comparing(core);
     body_scrub(core);
     retire_sweep_again(core);
+    sweep_repair_store(core);
     scrub_begin(core);
 }
 

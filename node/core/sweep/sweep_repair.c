@@ -44,7 +44,6 @@ static void want_passes(struct core *core)
 {
     core->retire->sweep.repair.passes = 0;
     set_state(core, is_in_layouts(core) ? REPAIR_WANTED : REPAIR_DONE, 0);
-    sweep_commit(core, &(struct batch){0}, true);
 }
 
 void sweep_repair_request(struct core *core)
@@ -66,6 +65,11 @@ void sweep_repair_continue(struct core *core)
         retire_sweep_again(core);
 }
 
+void sweep_repair_store(struct core *core)
+{
+    sweep_commit(core, &(struct batch){0}, sweep_is_resumable(core));
+}
+
 bool sweep_repair_is_running(const struct core *core)
 {
     return core->retire->sweep.repair.state == REPAIR_RUNNING;
@@ -78,10 +82,8 @@ struct open_round sweep_repair_round(const struct core *core)
 
 void sweep_repair_set_round(struct core *core, struct open_round round)
 {
-    if (!sweep_is_resumable(core))
-        return;
     core->retire->sweep.repair.round = round;
-    sweep_commit(core, &(struct batch){0}, true);
+    sweep_repair_store(core);
 }
 
 bool sweep_repair_has_ended(const struct core *core, const struct session *session)

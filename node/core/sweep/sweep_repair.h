@@ -10,6 +10,8 @@
 void sweep_repair_request(struct core *core);
 /* Goes on with the passes of the last request, from the stored position if there is one. */
 void sweep_repair_continue(struct core *core);
+/* Stores a new request, so that no restart continues at the position of an earlier one. */
+void sweep_repair_store(struct core *core);
 bool sweep_repair_is_running(const struct core *core);
 /* Read and store the open round, which is in one record with the position of its sweep. */
 struct open_round sweep_repair_round(const struct core *core);
