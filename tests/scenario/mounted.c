@@ -181,8 +181,7 @@ void mounted_free(struct mounted *mounted)
     bool done = false;
     fs_drain(mounted->fs, drained, &done);
     cluster_run_until(&done, DRAIN_MS);
-    /* A drain does not wait for requests to silent nodes, but fs_free() requires their end. A
-     * SYNC of versions that a power cut has undone times out twice: in its batch, and alone. */
+    /* A drain does not wait for requests to silent nodes, but fs_free() requires their end. */
     for (unsigned ms = 0; ms < 3 * FS_TIMEOUT_MS && !fs_idle(mounted->fs); ms++)
         cluster_run_ms(1);
     assert_true(fs_idle(mounted->fs));

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 enum { FILES = 100, FILE_SIZE = 40000, NODES = 3, CLEANUP_MS = 8000, RECOVERY_MS = 30000 };
+enum { RECOVERED_MS = 300 };
 enum { BATCH_MAX = 64, BATCH_MS = 250 }; /* those of fs/core/chunks/name_sync.h */
 
 static struct mounted *mount;
@@ -93,6 +94,14 @@ static void unlink_files(unsigned count)
     cluster_sent(METHOD_SYNC);
     for (unsigned i = 0; i < count; i++)
         assert_int_equal(mounted_unlink(mount, path_of(i)), 0);
+}
+
+static void cut_all_power(void)
+{
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_power_cut(node);
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_restart(node);
 }
 
 static void expect_whole(const char *path, unsigned number)
@@ -208,10 +217,7 @@ static void a_name_that_returns_after_a_power_cut_has_its_file(void **state)
         start_with_files();
         unlink_files(FILES);
         cluster_run_ms(after_ms[cut]);
-        for (unsigned node = 0; node < NODES; node++)
-            cluster_power_cut(node);
-        for (unsigned node = 0; node < NODES; node++)
-            cluster_restart(node);
+        cut_all_power();
         cluster_run_ms(RECOVERY_MS);
         for (unsigned i = 0; i < FILES; i++) {
             if (cluster_get(0, path_of(i))->status != TOYSTORE_NOT_FOUND) {
@@ -224,6 +230,54 @@ static void a_name_that_returns_after_a_power_cut_has_its_file(void **state)
     assert_true(returned > 0);
 }
 
+static unsigned ms_until_idle(void)
+{
+    unsigned ms = 0;
+    for (; ms < 4 * FS_TIMEOUT_MS && !fs_idle(mounted_fs(mount)); ms += 100)
+        cluster_run_ms(100);
+    return ms;
+}
+
+static void a_sync_of_undone_removals_ends_once_all_replicas_have_answered(void **state)
+{
+    (void)state;
+    start_with_files();
+    unlink_files(FILES);
+    cut_all_power();
+    assert_in_range(ms_until_idle(), 0, FS_TIMEOUT_MS / 2);
+    assert_int_equal(cluster_get(0, path_of(FILES - 1))->status, TOYSTORE_OK);
+    expect_whole(path_of(FILES - 1), FILES - 1);
+}
+
+/* The node that stays down may have the removals, so the SYNC has to wait for it, but only once. */
+static void undone_removals_are_not_synced_again(void **state)
+{
+    (void)state;
+    start_with_files();
+    unlink_files(FILES);
+    cut_all_power();
+    cluster_run_ms(RECOVERED_MS);
+    cluster_kill(2);
+    assert_in_range(ms_until_idle(), FS_TIMEOUT_MS / 2, 3 * FS_TIMEOUT_MS / 2);
+}
+
+static void an_fsync_of_an_undone_file_fails_before_its_deadline(void **state)
+{
+    (void)state;
+    uint64_t handle;
+    cluster_start(NODES);
+    start_mount();
+    assert_int_equal(mounted_open(mount, "f", O_WRONLY | O_CREAT, &handle), 0);
+    assert_int_equal(mounted_pwrite(mount, handle, 0, data_of(0)), 0);
+    assert_int_equal(mounted_close_copy(mount, handle), 0);
+    cut_all_power();
+    cluster_run_ms(RECOVERY_MS);
+    uint64_t began_us = cluster_now_us();
+    assert_int_not_equal(mounted_fsync(mount, handle), 0);
+    assert_in_range((cluster_now_us() - began_us) / 1000, 0, FS_TIMEOUT_MS / 2);
+    mounted_close(mount, handle);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +287,10 @@ int main(void)
         cmocka_unit_test(a_second_name_keeps_its_file),
         cmocka_unit_test(a_delegation_does_not_stall_a_batch),
         cmocka_unit_test(a_name_that_returns_after_a_power_cut_has_its_file),
+        cmocka_unit_test_teardown(a_sync_of_undone_removals_ends_once_all_replicas_have_answered,
+                                  stop),
+        cmocka_unit_test_teardown(undone_removals_are_not_synced_again, stop),
+        cmocka_unit_test_teardown(an_fsync_of_an_undone_file_fails_before_its_deadline, stop),
     };
     cluster_keeps_past(false); /* or a fetch would find the deleted chunks */
     return cmocka_run_group_tests(tests, NULL, NULL);

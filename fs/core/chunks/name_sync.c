@@ -26,11 +26,10 @@ static void sync_on_result(void *arg, const struct toystore_result *result)
     caller.done(caller.arg, error_of(result));
 }
 
-void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, waitq_fn *done,
-                   void *arg)
+static void submit_sync(struct fs *fs, const struct file_name *names, size_t count,
+                        toystore_done_fn *done, void *arg)
 {
     assert(count > 0);
-    struct sync_caller caller = {done, arg};
     struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
     struct toystore_op *ops = base_alloc(count * sizeof *ops);
     for (size_t i = 0; i < count; i++) {
@@ -39,19 +38,36 @@ void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, w
     }
     struct toystore_request request = {
         .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
-    fs_submit(fs, &request, sync_on_result, base_copy(&caller, sizeof caller));
+    fs_submit(fs, &request, done, arg);
     free(keys);
     free(ops);
 }
 
-/* Completes a batched SYNC. If it failed, retries each name alone, except at shutdown. */
-static void batch_on_synced(void *arg, int error)
+void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, waitq_fn *done,
+                   void *arg)
+{
+    struct sync_caller caller = {done, arg};
+    submit_sync(fs, names, count, sync_on_result, base_copy(&caller, sizeof caller));
+}
+
+bool sync_reports_lost(const struct toystore_result *result, struct slice key)
+{
+    for (size_t i = 0; i < result->entry_count; i++)
+        if (slice_equal(slice_from(result->entries[i].name), key))
+            return true;
+    return false;
+}
+
+/* Completes a batched SYNC. If it failed, retries each name that is not known to be lost alone,
+ * except at shutdown. */
+static void batch_on_synced(void *arg, const struct toystore_result *result)
 {
     struct name_batch *batch = arg;
+    int error = error_of(result);
     bool retries = error < 0 && batch->count > 1 && !reclaim_is_hurried(batch->fs);
     for (size_t i = 0; i < batch->count; i++) {
         struct sync_caller caller = batch->callers[i];
-        if (retries)
+        if (retries && !sync_reports_lost(result, batch->names[i].key))
             name_sync_now(batch->fs, &batch->names[i], 1, caller.done, caller.arg);
         else
             caller.done(caller.arg, error);
@@ -68,7 +84,7 @@ void name_sync_flush(struct fs *fs)
     fs_cancel_timer(fs, &state->timer);
     state->waiting = NULL;
     state->next_ns = fs_clock_ns(fs) + NAME_SYNC_INTERVAL_MS * MS;
-    name_sync_now(fs, batch->names, batch->count, batch_on_synced, batch);
+    submit_sync(fs, batch->names, batch->count, batch_on_synced, batch);
 }
 
 static void batch_on_timer(void *arg)

@@ -4,7 +4,8 @@
  * A SYNC costs every replica an fdatasync, however few keys it has, so removals can share one. The
  * first removal after a pause is synced at once. Later ones wait until NAME_SYNC_INTERVAL_MS have
  * passed since the previous batch, or until NAME_SYNC_BATCH_MAX of them wait. One key can fail a
- * whole SYNC, so each name of a failed batch is tried once more, alone. */
+ * whole SYNC, so each name of a failed batch is tried once more, alone, unless the SYNC has
+ * reported its removal as lost. */
 #ifndef TOYSTORE_FS_CHUNKS_NAME_SYNC_H
 #define TOYSTORE_FS_CHUNKS_NAME_SYNC_H
 
@@ -27,6 +28,8 @@ void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, w
                    void *arg);
 /* Like name_sync_now() for one name, in a batch. Its key is borrowed until `done` is called. */
 void name_sync_batched(struct fs *fs, const struct file_name *name, waitq_fn *done, void *arg);
+/* Returns true if the result of any SYNC names `key` as lost, so that a retry would be in vain. */
+bool sync_reports_lost(const struct toystore_result *result, struct slice key);
 /* Sends the SYNC for the names that name_sync_batched() has queued, without further delay. */
 void name_sync_flush(struct fs *fs);
 /* Returns true if name_sync_batched() has unsent names. `fs` must outlive their SYNC's reply. */

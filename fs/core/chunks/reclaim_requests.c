@@ -2,6 +2,7 @@
  * version, a read that confirms this version, and a delete for each chunk and page. A failed step
  * is repeated after a pause. */
 #include "fs/core/chunks/file_record.h"
+#include "fs/core/chunks/name_sync.h"
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/reclaim_priv.h"
 #include "fs/core/chunks/record_pieces.h"
@@ -75,8 +76,10 @@ static void batch_on_synced(void *arg, const struct toystore_result *result)
     for (size_t i = 0; i < batch->count; i++) {
         struct remains *remains = batch->members[i];
         remains->open--;
-        /* In a larger batch, the retries single out the version that is lost. */
-        if (result->status == TOYSTORE_INDETERMINATE && batch->count == 1)
+        struct file_key record;
+        file_record_key(&record, &remains->file);
+        if (result->status == TOYSTORE_INDETERMINATE &&
+            (batch->count == 1 || sync_reports_lost(result, file_key_slice(&record))))
             forget_version(remains);
         if (result->status != TOYSTORE_OK) {
             remains_fail(remains);

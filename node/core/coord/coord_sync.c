@@ -8,8 +8,9 @@
  *
  * No replica can have forgotten an op that this process has made since the last collection. If a
  * get finds neither that op nor a version that replaced it, it is lost: a majority of the replicas
- * lost power before it was durable. That is INDETERMINATE, at the deadline, never OK. The result's
- * entries then have the lost keys as their names.
+ * lost power before it was durable. That is INDETERMINATE, never OK. The result's entries then have
+ * the lost keys as their names. A replica that does not answer may still have such a write, so the
+ * Sync waits until its deadline, or until all replicas have answered that they lack what is left.
  *
  * For a file chunk, a witness counts only in place of data replicas that are down (stand_in.h).
  *
@@ -124,12 +125,18 @@ void coord_sync_finish(struct core *core, struct coord_sync *sync, enum toystore
     operation_move(core, &sync->op, SYNC_DONE);
 }
 
+bool coord_sync_has_lost_key(const struct coord_sync *sync)
+{
+    for (size_t k = 0; k < sync->request.key_count; k++)
+        if (sync->keys[k].lost)
+            return true;
+    return false;
+}
+
 static void on_deadline(struct core *core, struct timer *timer)
 {
     struct coord_sync *sync = sync_find(core, timer->handle);
-    bool lost = false;
-    for (size_t k = 0; k < sync->request.key_count; k++)
-        lost = lost || sync->keys[k].lost;
+    bool lost = coord_sync_has_lost_key(sync);
     coord_sync_finish(core, sync, lost ? TOYSTORE_INDETERMINATE : TOYSTORE_UNAVAILABLE);
 }
 
@@ -270,6 +277,22 @@ static bool lacks_space(const struct core *core, const struct coord_sync *sync)
     return any_full && sync->layout == view_newest(core)->number;
 }
 
+/* Returns true if every replica of a Sync's only key lacks it, and waiting cannot make the request
+ * succeed. A chunk may still be at a fallback, so it is given up only beside a lost write. */
+static bool waits_in_vain(struct core *core, const struct coord_sync *sync)
+{
+    if (sync->request.key_count != 1 || sync->layout != view_newest(core)->number)
+        return false;
+    for (size_t i = 0; i < sync->member_count; i++)
+        if (!sync->members[i].lacks)
+            return false;
+    if (!key_is_immutable(slice_public(sync->request.keys[0])))
+        return sync->keys[0].lost;
+    const struct coord_sync *whole = sync->whole != 0 ? sync_find(core, sync->whole) : NULL;
+    return whole != NULL && sync->misses >= MISSES_BEFORE_REPAIR && sync->copies == 0 &&
+           coord_sync_has_lost_key(whole);
+}
+
 static void again(struct core *core, struct timer *timer);
 
 /* Soon where nobody is left to answer. */
@@ -301,6 +324,8 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
         coord_sync_finish(core, sync, TOYSTORE_OK);
     else if (lacks_space(core, sync))
         coord_sync_finish(core, sync, TOYSTORE_NO_SPACE);
+    else if (waits_in_vain(core, sync))
+        coord_sync_finish(core, sync, TOYSTORE_INDETERMINATE);
     else if (sync->op.state == SYNC_PAUSE)
         look_again(core, sync);
 }

@@ -22,6 +22,7 @@ struct sync_key {
     struct op_id op; /* sequence 0: nothing */
     bool known;      /* `op` is set; otherwise a get finds it */
     bool lost;       /* a get did not find it, and nobody can have forgotten it */
+    bool is_nowhere; /* in the last pass of its part, every replica answered that it lacks it */
     enum { KEY_UNCONFIRMED, KEY_IN_PART, KEY_DURABLE } state;
 };
 
@@ -61,6 +62,8 @@ static inline struct coord_sync *sync_find(struct core *core, uint64_t handle)
 /* Creates a Sync, the operation that makes keys durable. Returns NULL if there are too many. */
 struct coord_sync *coord_sync_new(struct core *core, const struct toystore_request *request);
 void coord_sync_set_durable(struct coord_sync *sync, struct sync_key *key);
+/* Returns true if a get has found one of the writes to be lost. */
+bool coord_sync_has_lost_key(const struct coord_sync *sync);
 /* Answers the caller, and frees the Sync. */
 void coord_sync_finish(struct core *core, struct coord_sync *sync, enum toystore_status status);
 

@@ -13,12 +13,32 @@ enum { PARTS_MAX = CHUNK_COPIES_MAX }; /* of one Sync, at a time */
 
 /* ---- parts ---- */
 
+static bool all_replicas_answer(const struct core *core, const struct coord_sync *sync)
+{
+    for (size_t i = 0; i < sync->member_count; i++)
+        if (!rpc_reachable(core, sync->members[i].id))
+            return false;
+    return true;
+}
+
+static bool has_nothing_to_wait_for(const struct coord_sync *sync)
+{
+    for (size_t k = 0; k < sync->request.key_count; k++)
+        if (sync->keys[k].state != KEY_DURABLE && !sync->keys[k].is_nowhere)
+            return false;
+    return coord_sync_has_lost_key(sync);
+}
+
+/* The part of a lost key shows whether any replica has the key. While a replica is down it cannot,
+ * and would only take the place of a part that can succeed. */
 static void start_parts(struct core *core, struct coord_sync *sync)
 {
+    bool checks_lost = all_replicas_answer(core, sync), has_lost = coord_sync_has_lost_key(sync);
     while (sync->next_part < sync->request.key_count && sync->parts < PARTS_MAX) {
         size_t index = sync->next_part++;
         struct sync_key *key = &sync->keys[index];
-        if (key->state != KEY_UNCONFIRMED || key->lost)
+        if (key->state != KEY_UNCONFIRMED || (key->lost && !checks_lost) ||
+            (key->is_nowhere && has_lost))
             continue;
         struct toystore_op op = op_to_public(key->op);
         struct toystore_request request = {.type = TOYSTORE_SYNC,
@@ -33,6 +53,7 @@ static void start_parts(struct core *core, struct coord_sync *sync)
         part->whole_index = index;
         part->stand_in_us = sync->stand_in_us;
         key->state = KEY_IN_PART;
+        key->is_nowhere = false;
         sync->parts++;
         operation_move(core, &part->op, SYNC_READ);
     }
@@ -50,9 +71,13 @@ void coord_sync_part_on_end(struct core *core, const struct coord_sync *part,
         coord_sync_set_durable(sync, key);
     else if (key->state == KEY_IN_PART)
         key->state = KEY_UNCONFIRMED;
+    key->is_nowhere = status == TOYSTORE_INDETERMINATE && core->now_us < part->deadline_us;
+    key->lost |= key->is_nowhere && key->state != KEY_DURABLE && part->keys[0].lost;
     if (sync->unconfirmed == 0)
         coord_sync_finish(core, sync, TOYSTORE_OK);
-    else if (status == TOYSTORE_OK)
+    else if (has_nothing_to_wait_for(sync))
+        coord_sync_finish(core, sync, TOYSTORE_INDETERMINATE);
+    else if (status == TOYSTORE_OK || key->is_nowhere)
         start_parts(core, sync);
 }
 
