@@ -223,7 +223,7 @@ int job_start_regular_file(struct job *job, struct tar_reader *reader, struct re
     if (error == 0)
         error = make_way(job);
     if (error < 0) {
-        if (job->io->state != STORE_IO_DISCONNECTED)
+        if (!store_io_is_stuck(job->io))
             vfs_close(file);
         return error;
     }

@@ -19,7 +19,7 @@ static struct reply *next_call(struct reply *call)
 
 static void close_file(const struct store_io *io, struct vfs_file *file)
 {
-    if (io->state != STORE_IO_DISCONNECTED)
+    if (!store_io_is_stuck(io))
         vfs_close(file);
 }
 

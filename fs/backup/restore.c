@@ -348,6 +348,7 @@ static int restore_chain(struct store_client *client, const struct restore_reque
                                     .progress.verb = "restored",
                                     .settings = request->settings ? &settings : NULL};
     store_io_open(&io, client->remote);
+    remote_unwind_when_lost(client->remote);
     extraction.versions = bucket_restore_new(&extraction, request->activates_rules);
     int status = check_ahead(&io, request, chain);
     if (status == EXIT_DONE && request->settings &&

@@ -14,7 +14,7 @@
 
 static void end_walk(struct bucket *bucket)
 {
-    if (bucket->cursor && bucket->io->state != STORE_IO_DISCONNECTED)
+    if (bucket->cursor && !store_io_is_stuck(bucket->io))
         versions_cursor_free(bucket->cursor);
     bucket->cursor = NULL;
 }
@@ -191,7 +191,7 @@ int bucket_verify_version(struct bucket *bucket, const char *key, struct saved_v
         error = bucket_wait(bucket);
         at = data.offset + READ_SIZE;
     }
-    if (bucket->io->state != STORE_IO_DISCONNECTED)
+    if (!store_io_is_stuck(bucket->io))
         vfs_close(file);
     free(buffer);
     if (!bucket_call_found_loss(bucket))

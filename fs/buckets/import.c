@@ -216,7 +216,7 @@ static void add_version(struct key_import *key, size_t at)
 
 void key_import_discard(struct key_import *key)
 {
-    if (key->import->bucket.io->state != STORE_IO_DISCONNECTED)
+    if (!store_io_is_stuck(key->import->bucket.io))
         vfs_close(key->file);
     key->file = NULL;
 }
@@ -297,7 +297,7 @@ bool key_import_from_file(struct key_import *key)
             fail_staged(key, bucket->call.why ? bucket->call.why : "its file has become shorter");
         key->staged_size = at + bucket->call.size;
     }
-    if (bucket->io->state != STORE_IO_DISCONNECTED)
+    if (!store_io_is_stuck(bucket->io))
         vfs_close(from);
     key_import_store(key);
     return is_found;

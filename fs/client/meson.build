@@ -46,6 +46,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'quotas.c',
   'real_path.c',
   'remote.c',
+  'remote_wait.c',
   'remote_clock.c',
   'results.c',
   'roster.c',

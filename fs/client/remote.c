@@ -1,14 +1,12 @@
 /* The command line's connection to a node. It sends requests, including the file layer's through
- * the store face, matches the replies, and runs timers. */
+ * the store face, and matches the replies. remote_wait.c drives it. */
 #include "client/remote_priv.h"
 #include "fs/core/open/census.h"
 
-#include "base/clock.h"
 #include "client/dial.h"
 #include "client/results.h"
 #include "client/waiting.h"
 #include "fs/core/store/backend_snapshot.h"
-#include "fs/core/store/fs_types.h"
 
 #include "secret/guard.h"
 
@@ -21,16 +19,7 @@
 
 enum {
     READ_SIZE = 1 << 18,
-    SENT_KEPT_MAX = 4 << 20, /* bytes that stay in the output buffer, unless more are unsent */
-    /* The default. It outlasts the file layer's deadline, at which the node reports the cause. */
-    ANSWER_WAIT_MS = FS_TIMEOUT_MS + 5000
-};
-
-struct later {
-    struct list link;
-    uint64_t id, at_ns;
-    void (*fire)(void *arg);
-    void *arg;
+    SENT_KEPT_MAX = 4 << 20 /* bytes that stay in the output buffer, unless more are unsent */
 };
 
 static struct guard *guard; /* of all connections of this process */
@@ -44,12 +33,6 @@ void remote_guard(struct guard *wanted)
 const char *remote_error(const struct remote *remote)
 {
     return remote->error;
-}
-
-static uint64_t now_ns(void *arg)
-{
-    (void)arg;
-    return clock_ns(CLOCK_MONOTONIC);
 }
 
 static int64_t wall_ns(void *arg)
@@ -73,35 +56,9 @@ bool remote_is_past(const struct remote *remote)
     return remote->at_us != 0;
 }
 
-void remote_be_patient(struct remote *remote, unsigned ms)
-{
-    remote->patience_ms = (int)ms;
-}
-
 void remote_be_strict(struct remote *remote)
 {
     remote->strict = true;
-}
-
-/* ---- how long to wait ---- */
-
-static uint64_t give_up_ns; /* 0: never */
-
-void remote_give_up_after(unsigned ms)
-{
-    give_up_ns = now_ns(NULL) + ms * UINT64_C(1000000);
-}
-
-void remote_allow_at_least(unsigned ms)
-{
-    if (give_up_ns != 0 && remote_left_ms() < ms)
-        remote_give_up_after(ms);
-}
-
-unsigned remote_left_ms(void)
-{
-    uint64_t now = now_ns(NULL);
-    return give_up_ns > now ? (unsigned)((give_up_ns - now) / 1000000) : 0;
 }
 
 /* ---- requests ---- */
@@ -152,39 +109,33 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
     pending->answered = call_answered;
     pending->done = done;
     pending->done_arg = done_arg;
+    pending->is_change =
+        asked.type == TOYSTORE_PUT || asked.type == TOYSTORE_STORE || asked.type == TOYSTORE_LINK;
     buf_free(&params);
     return 0;
+}
+
+bool remote_fail_oldest(struct remote *remote)
+{
+    if (list_empty(&remote->pending))
+        return false;
+    struct pending *pending = container_of(list_pop_front(&remote->pending), struct pending, link);
+    struct frame failure = {.type = FRAME_ANSWER,
+                            .id = pending->id,
+                            .failed = true,
+                            .error_status =
+                                pending->is_change ? TOYSTORE_INDETERMINATE : TOYSTORE_STOPPING,
+                            .error_message = slice_str(remote->error)};
+    if (pending->answered == call_answered) /* the other methods do not outlive their wait */
+        call_answered(pending, &failure);
+    free(pending);
+    return true;
 }
 
 static struct toystore_op face_op_new(void *arg)
 {
     struct remote *remote = arg;
     return op_to_public((struct op_id){remote->session, ++remote->sequence});
-}
-
-static uint64_t face_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
-{
-    struct remote *remote = arg;
-    struct later *later = base_alloc(sizeof *later);
-    later->id = ++remote->timers;
-    later->at_ns = now_ns(NULL) + (uint64_t)ms * 1000000u;
-    later->fire = fire;
-    later->arg = fire_arg;
-    list_push_back(&remote->timers_set, &later->link);
-    return later->id;
-}
-
-static void face_cancel(void *arg, uint64_t timer)
-{
-    struct remote *remote = arg;
-    LIST_EACH(link, &remote->timers_set)
-    {
-        struct later *later = container_of(link, struct later, link);
-        if (later->id == timer) {
-            list_remove(link);
-            free(later);
-        }
-    }
 }
 
 void remote_hear_protocol(struct remote *remote, unsigned version)
@@ -205,9 +156,9 @@ struct store_face remote_face(struct remote *remote)
                                .census = remote->census,
                                .submit = face_submit,
                                .op_new = face_op_new,
-                               .after = face_after,
-                               .cancel = face_cancel,
-                               .now_ns = now_ns,
+                               .after = remote_after,
+                               .cancel = remote_cancel,
+                               .now_ns = remote_now_ns,
                                .wall_ns = wall_ns,
                                .protocol = face_protocol,
                                .leftovers = remote->leftovers};
@@ -251,6 +202,7 @@ static bool write_some(struct remote *remote)
     if (n < 0 && errno != EAGAIN && errno != EINTR)
         return remote_lost(remote, strerror(errno));
     remote->sent += n > 0 ? (size_t)n : 0;
+    remote->written_bytes += n > 0 ? (size_t)n : 0;
     /* On a slow link, a long upload never empties the buffer. */
     size_t unsent = out->size - remote->sent;
     if (unsent > 0 && remote->sent < max_u64(unsent, SENT_KEPT_MAX))
@@ -340,101 +292,16 @@ static bool read_some(struct remote *remote)
     return take_frames(remote);
 }
 
-static int answer_wait_ms(const struct remote *remote)
-{
-    return remote->patience_ms ? remote->patience_ms : ANSWER_WAIT_MS;
-}
-
-/* Fires what is due; returns how long poll may wait. */
-static int fire_timers(struct remote *remote)
-{
-    int wait = answer_wait_ms(remote);
-    LIST_EACH(link, &remote->timers_set)
-    {
-        struct later *later = container_of(link, struct later, link);
-        uint64_t now = now_ns(NULL);
-        if (later->at_ns > now) {
-            uint64_t ms = (later->at_ns - now) / 1000000u + 1;
-            wait = ms < (uint64_t)wait ? (int)ms : wait;
-            continue;
-        }
-        list_remove(link);
-        struct later due = *later;
-        free(later);
-        due.fire(due.arg);
-        return 0; /* the list may have changed: look again */
-    }
-    return wait;
-}
-
-static struct pollfd connection_poller(struct remote *remote)
+struct pollfd remote_poller(struct remote *remote)
 {
     bool sends = to_send(remote)->size > remote->sent;
     return (struct pollfd){.fd = remote->fd, .events = (short)(POLLIN | (sends ? POLLOUT : 0))};
 }
 
-static bool connection_on_events(struct remote *remote, short events)
+bool remote_on_events(struct remote *remote, short events)
 {
     return ((events & POLLOUT) == 0 || write_some(remote)) &&
            ((events & (POLLIN | POLLHUP | POLLERR)) == 0 || read_some(remote));
-}
-
-bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms)
-{
-    int timer_ms = fire_timers(remote);
-    struct pollfd all[] = {connection_poller(remote), others[0], others[1]};
-    all[1].revents = all[2].revents = 0;
-    if (poll(all, ARRAY_COUNT(all), timer_ms < wait_ms ? timer_ms : wait_ms) < 0 && errno != EINTR)
-        return remote_lost(remote, strerror(errno));
-    waiting_on_silence(remote->node, 0);
-    others[0] = all[1];
-    others[1] = all[2];
-    return connection_on_events(remote, all[0].revents);
-}
-
-/* Like poll(), but explains a long wait to the user. */
-static int poll_explaining(const struct remote *remote, struct pollfd *pollers, nfds_t count,
-                           int wait_ms)
-{
-    for (;; wait_ms -= WAITING_TICK_MS) {
-        uint64_t began_ms = now_ns(NULL) / 1000000;
-        int n = poll(pollers, count, wait_ms < WAITING_TICK_MS ? wait_ms : WAITING_TICK_MS);
-        if (n < 0)
-            return n;
-        waiting_on_silence(remote->node,
-                           list_empty(&remote->pending) ? 0 : now_ns(NULL) / 1000000 - began_ms);
-        if (n > 0 || wait_ms <= WAITING_TICK_MS)
-            return n;
-    }
-}
-
-bool remote_run_with(struct remote *remote, const bool *finished,
-                     const struct remote_source *source)
-{
-    while (!*finished) {
-        int wait = fire_timers(remote);
-        if (*finished)
-            break;
-        bool ends = give_up_ns != 0 && remote_left_ms() < (unsigned)wait;
-        wait = ends ? (int)remote_left_ms() : wait;
-        struct pollfd pollers[] = {connection_poller(remote), {.fd = source->fd, .events = POLLIN}};
-        int n = poll_explaining(remote, pollers, ARRAY_COUNT(pollers), wait);
-        bool awaits_node = source->fd < 0 || !list_empty(&remote->pending);
-        if (n < 0 && errno != EINTR)
-            return remote_lost(remote, strerror(errno));
-        if (n == 0 && ((awaits_node && wait == answer_wait_ms(remote)) || ends))
-            return remote_lost(remote, "the node does not answer");
-        if (n > 0 && !connection_on_events(remote, pollers[0].revents))
-            return false;
-        if (n > 0 && source->fd >= 0 && pollers[1].revents != 0)
-            source->on_readable(source->arg);
-    }
-    return true;
-}
-
-bool remote_run(struct remote *remote, const bool *finished)
-{
-    return remote_run_with(remote, finished, &(struct remote_source){.fd = -1});
 }
 
 /* ---- one call, waited for ---- */
@@ -552,6 +419,9 @@ void remote_reopen(struct remote *remote)
         remote->in = other->in, other->in = old.in;
         remote->out = other->out, other->out = old.out;
         remote->sent = other->sent;
+        remote->written_bytes = other->written_bytes;
+        remote->delivered_bytes = other->delivered_bytes;
+        remote->silent_ns = 0;
         remote->scanner = other->scanner;
         remote->session = other->session;
         remote->clock = other->clock;
@@ -565,8 +435,7 @@ void remote_close(struct remote *remote)
     open_census_free(remote->census);
     while (!list_empty(&remote->pending))
         free(container_of(list_pop_front(&remote->pending), struct pending, link));
-    while (!list_empty(&remote->timers_set))
-        free(container_of(list_pop_front(&remote->timers_set), struct later, link));
+    remote_free_timers(remote);
     buf_free(&remote->in);
     buf_free(&remote->out);
     buf_free(&remote->sealed);

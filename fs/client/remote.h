@@ -12,7 +12,7 @@ struct guard;
 
 /* From now on connections are made with this secret; NULL: none. Borrowed. */
 void remote_guard(struct guard *guard);
-/* Limits the total wait for the node. Without this, each answer may take 35 s. */
+/* Limits the total wait for the node. Without this, it has 35 s from its last progress. */
 void remote_give_up_after(unsigned ms);
 /* Extends that limit, if there is one, so that at least `ms` are left. */
 void remote_allow_at_least(unsigned ms);
@@ -35,6 +35,12 @@ void remote_be_strict(struct remote *remote);
 
 /* From here on an answer may take so long. */
 void remote_be_patient(struct remote *remote, unsigned ms);
+/* By default, operations in progress never complete once the connection is lost, so their memory
+ * cannot be freed. After this call, a wait that loses the connection fails all requests until its
+ * operation has completed, and still returns false. Every operation must then be waited for. */
+void remote_unwind_when_lost(struct remote *remote);
+/* Returns true if every wait so far has completed its operation in that way, or normally. */
+bool remote_unwinds(const struct remote *remote);
 
 /* From here on it shows what stood at this moment, in microseconds since the epoch, and takes no
  * changes; 0: the present again. */

@@ -1,5 +1,5 @@
 /* remote_priv: the connection state that client/remote.c shares with
- * client/remote_methods.c. */
+ * client/remote_methods.c and client/remote_wait.c. */
 #ifndef TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
 #define TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
 
@@ -16,6 +16,7 @@ struct pending {
     void (*answered)(struct pending *pending, const struct frame *frame);
     toystore_done_fn *done;
     void *done_arg;
+    bool is_change; /* without a reply, its outcome is unknown */
 };
 
 /* The cluster's time, as the replies to Hello have shown it; see remote_clock.c. */
@@ -40,8 +41,13 @@ struct remote {
     struct buf in, out;
     size_t sent; /* bytes of `out` that the socket has taken */
     bool strict;
-    int patience_ms; /* see remote_be_patient(); 0: the default */
-    uint64_t at_us;  /* see remote_be_at() */
+    unsigned patience_ms;     /* see remote_be_patient(); 0: the default */
+    uint64_t silent_ns;       /* spent waiting for the node since its last progress */
+    uint64_t written_bytes;   /* all that the socket has taken */
+    uint64_t delivered_bytes; /* those that had arrived when they last counted as progress */
+    bool unwinds;             /* see remote_unwind_when_lost() */
+    uint64_t skipped_ns;      /* by which the unwinding has advanced the timers */
+    uint64_t at_us;           /* see remote_be_at() */
     struct frame_scanner scanner;
     struct list pending, timers_set;
     char node[300]; /* its address, as it was given */
@@ -59,6 +65,19 @@ bool remote_await_reply(struct remote *remote, const bool *finished, const void 
 /* Marks the connection unusable because a request could not be submitted. Returns false. */
 bool remote_submit_failed(struct remote *remote, int error);
 bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
+
+/* Returns the events that the connection waits for. */
+struct pollfd remote_poller(struct remote *remote);
+/* Moves bytes, and calls the callbacks of replies. Returns false if the connection is lost. */
+bool remote_on_events(struct remote *remote, short events);
+/* Fails the oldest request in flight. Returns false if there is none. */
+bool remote_fail_oldest(struct remote *remote);
+
+/* The clock and the timers of the store face; `arg` is the remote. */
+uint64_t remote_now_ns(void *arg);
+uint64_t remote_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg);
+void remote_cancel(void *arg, uint64_t timer);
+void remote_free_timers(struct remote *remote);
 
 bool remote_say_hello(struct remote *remote);
 /* Requests the cluster's time with a Hello if our estimate is stale. Does not await the reply. */

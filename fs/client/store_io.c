@@ -14,7 +14,7 @@ enum { TIMEOUTS_MAX = 3, SLOW_MS = 1000 };
 
 bool store_io_run(struct store_io *io, const bool *done)
 {
-    if (!*done && io->state != STORE_IO_DISCONNECTED && !remote_run(io->remote, done))
+    if (!*done && !store_io_is_stuck(io) && !remote_run(io->remote, done))
         io->state = STORE_IO_DISCONNECTED;
     return *done;
 }
@@ -46,9 +46,9 @@ bool store_io_close(struct store_io *io)
 {
     bool freed = false;
     overlay_close(io);
-    if (io->state != STORE_IO_DISCONNECTED)
+    if (!store_io_is_stuck(io))
         vfs_free(io->vfs, remote_set_flag, &freed);
-    return store_io_run(io, &freed);
+    return store_io_run(io, &freed) && io->state != STORE_IO_DISCONNECTED;
 }
 
 /* A corrupt file fails at once, but replicas that do not answer cost seconds for each file, so

@@ -20,7 +20,7 @@ enum store_io_state {
     STORE_IO_WORKING,
     STORE_IO_NO_QUORUM,   /* several files in a row have timed out */
     STORE_IO_EXPIRED,     /* the snapshot that is being read is no longer kept */
-    STORE_IO_DISCONNECTED /* calls in progress never complete */
+    STORE_IO_DISCONNECTED /* see store_io_is_stuck() */
 };
 
 struct store_io {
@@ -65,6 +65,11 @@ uint64_t store_io_now_ms(const struct store_io *io);
 static inline bool store_io_failed(const struct store_io *io)
 {
     return io->state != STORE_IO_WORKING;
+}
+/* Returns true if calls in progress never complete, so that nothing they use may be freed. */
+static inline bool store_io_is_stuck(const struct store_io *io)
+{
+    return io->state == STORE_IO_DISCONNECTED && !remote_unwinds(io->remote);
 }
 /* Prints why the store has failed, and returns the exit status for a command that only reads. */
 int store_io_explain(const struct store_io *io, const char *command);

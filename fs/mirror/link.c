@@ -177,8 +177,8 @@ static void ping_on_node_answered(void *arg, const struct toystore_result *resul
     link->ping_timer = link->face.after(link->face.arg, PING_MS, ping_on_timer, link);
 }
 
-/* Sends a PING. The next one waits for an answer of the node: the connection notices a frozen node
- * only while no timer is pending, and a side whose node is frozen must fall silent. */
+/* Sends a PING. The next one waits for an answer of the node, because a side whose node is frozen
+ * must fall silent. */
 static void ping_on_timer(void *arg)
 {
     struct link *link = arg;

@@ -16,6 +16,7 @@ struct command {
     struct vfs_path path;
     bool answered;
     bool disconnected;
+    bool may_have_changed;    /* the call that changes the key has begun */
     struct vfs_result result; /* of its pointers only `file` is valid */
     struct lookup outcome;    /* the message and exit status for it */
     char key[TOYSTORE_KEY_SIZE_MAX + 1];
@@ -56,12 +57,13 @@ static int command_end(struct command *command, bool writes)
 {
     struct cli *cli = command->cli;
     if (command->disconnected) /* calls are in progress, so the vfs cannot be freed */
-        return writes ? client_finish_put(&cli->client, false) : client_finish(&cli->client, false);
+        return command->may_have_changed ? client_finish_put(&cli->client, false)
+                                         : client_finish(&cli->client, false);
     if (command->result.error < 0)
         lookup_fail(&cli->client, cli->argv[1], &command->outcome);
     else if (writes && command->result.sloppy)
         client_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
-                                   "replicas can be reached");
+                                      "replicas can be reached");
     lookup_vfs_close(&cli->client, command->vfs);
     bool reserved_name = writes && command->result.error == -EPERM;
     return reserved_name ? EXIT_USAGE : command->outcome.exit_status;
@@ -97,19 +99,19 @@ static void put_stream(struct command *command, struct input *input, struct slic
         vfs_write(file, offset, piece, command_on_result, command);
         offset += piece.size;
         if (!put_wait(command, input) || !put_read(command, input, &piece)) {
-            if (command->disconnected)
-                client_complain(command->cli->argv[1], "nothing was stored; repeat the command");
-            else
+            if (!command->disconnected)
                 vfs_close(file);
             return;
         }
     }
+    command->may_have_changed = true;
     vfs_commit(file, NULL, command_on_result, command);
     command_wait(command);
 }
 
 static void put_whole(struct command *command, struct slice value)
 {
+    command->may_have_changed = true;
     vfs_put(command->vfs, command->path, VFS_OVERWRITE, NULL, value, command_on_result, command);
     command_wait(command);
 }
@@ -142,6 +144,10 @@ int run_put(struct cli *cli)
         put_whole(&command, slice_str(cli->argv[2]));
     else
         input_error = put_input(&command);
+    if (command.disconnected)
+        client_complain(cli->argv[1], command.may_have_changed
+                                          ? "the new value may have been stored, or may still be"
+                                          : "nothing was stored; repeat the command");
     int status = command_end(&command, input_error == 0);
     return input_error < 0 ? client_complain_of_file("standard input", input_error) : status;
 }
@@ -153,8 +159,8 @@ static void get_on_versions(void *arg, const struct toystore_result *result)
     const struct cli *cli = arg;
     if (result->status == TOYSTORE_OK && result->version_count > 1)
         client_say("%s: %zu versions exist after a network partition; this is the first. A "
-                "mount shows all of them in .toystore/conflicts",
-                quote_name(cli->argv[1]), result->version_count);
+                   "mount shows all of them in .toystore/conflicts",
+                   quote_name(cli->argv[1]), result->version_count);
 }
 
 /* False if the connection was lost. */
@@ -236,6 +242,7 @@ int run_rm(struct cli *cli)
     if (cli->recursive)
         return run_rm_tree(cli);
     struct command command = command_begin(cli, VFS_FOLLOW_PARENTS);
+    command.may_have_changed = true;
     vfs_remove(command.vfs, command.path, VFS_REMOVE, NULL, command_on_result, &command);
     command_wait(&command);
     int status = command_end(&command, true);

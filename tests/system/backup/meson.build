@@ -9,6 +9,9 @@ foreach name : ['backup', 'backup_changes']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 
+test('restore_leaks', bash, args: [files('restore_leaks.sh')], suite: ['system', 'leaks'], timeout: 300,
+     env: system_env)
+
 foreach protocol : ['5', '6', '7']
   test('backup_rollback_' + protocol, bash, args: [files('rollback.sh'), protocol], suite: 'system',
        timeout: 600, env: system_env)

@@ -6,6 +6,7 @@ cluster_tests = [
   'copies',
   'dead_owners',
   'five_lose_two',
+  'frozen_node',
   'high_latency',
   'host_names',
   'members_leave',
