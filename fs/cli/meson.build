@@ -18,6 +18,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/cluster.c',
   'cmd/config.c',
   'cmd/config_history.c',
+  'cmd/config_quorum.c',
   'cmd/diff.c',
   'cmd/diff_list.c',
   'cmd/diff_print.c',

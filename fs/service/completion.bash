@@ -83,7 +83,12 @@ _toystore_arguments() { # WORD
     disks-0) mapfile -t COMPREPLY < <(compgen -W drain -- "$1") ;;
     remove-0 | replace-[01] | disks-1) _toystore_members "$1" ;;
     config-0) mapfile -t COMPREPLY < <(compgen -W "$(_toystore_ask config | sed 's/ .*//')" -- "$1") ;;
-    config-1) [[ " ${typed[*]} " != *" history "* ]] || mapfile -t COMPREPLY < <(compgen -W "on off" -- "$1") ;;
+    config-1)
+        case " ${typed[*]} " in
+        *" history "*) mapfile -t COMPREPLY < <(compgen -W "on off" -- "$1") ;;
+        *" quorum "*) mapfile -t COMPREPLY < <(compgen -W "strict sloppy" -- "$1") ;;
+        esac
+        ;;
     esac
 }
 

@@ -19,6 +19,7 @@
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/progress.h"
+#include "core/members/quorum_setting.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move.h"
 #include "core/quota/counter.h"
@@ -371,6 +372,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         forks_restore(core, key, value);
     else if (slice_equal(key, slice_str(META_GONE)))
         gone_restore(core, value);
+    else if (slice_equal(key, slice_str(META_QUORUM)))
+        return quorum_setting_restore(core, value);
     else if (key_has_prefix(key, "layout"))
         views_restore(core, key, value);
     else if (slice_equal(key, slice_str("changes")))

@@ -18,6 +18,7 @@
 #include "core/move/initial_copy.h"
 #include "core/move/move.h"
 #include "core/coord/usage/usage.h"
+#include "core/move/quorum_change.h"
 #include "core/quota/counter.h"
 #include "core/repair/entropy.h"
 #include "core/repair/sum_serve.h"

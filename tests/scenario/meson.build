@@ -34,6 +34,7 @@ foreach name : [
   'orphans',
   'past',
   'put',
+  'quorum_setting',
   'restart',
   'retire',
   'retried',

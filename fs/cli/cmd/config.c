@@ -5,6 +5,7 @@
 #include "cli/cmd/intervals.h"
 #include "cli/cmd/quota.h"
 #include "cli/cmd/config_history.h"
+#include "cli/cmd/config_quorum.h"
 #include "client/snapshot_settings.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
@@ -110,6 +111,7 @@ static const struct setting {
     {"stripe", config_stripe_read, config_stripe_change},
     {"backup-interval", config_backup_interval_read, config_backup_interval_change},
     {"mirror-interval", config_mirror_interval_read, config_mirror_interval_change},
+    {"quorum", config_quorum_read, config_quorum_change},
 };
 
 static const struct setting *find_setting(const char *name)

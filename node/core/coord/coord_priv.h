@@ -5,6 +5,7 @@
 #include "base/slab.h"
 #include "core/coord/causes.h"
 #include "core/coord/coord.h"
+#include "core/members/quorum_setting.h"
 #include "core/rpc/rpc.h"
 #include "core/state/operation.h"
 #include "core/state/state.h"
@@ -146,10 +147,11 @@ void coord_sloppy(struct core *core, const struct toystore_request *request,
 /* At an owner: reads all owners and stores the merge where it is missing; nobody waits. */
 void coord_get_repair(struct core *core, struct slice key);
 
-/* May a request go on without a majority? */
+/* Returns true if the request must fail without a majority. */
 static inline bool request_strict(const struct core *core, const struct toystore_request *request)
 {
-    return request->strict > 0 || (request->strict == 0 && core->config.strict_quorum);
+    bool is_default_strict = core->config.strict_quorum || quorum_setting_is_strict(core);
+    return request->strict > 0 || (request->strict == 0 && is_default_strict);
 }
 
 /* Milliseconds until a deadline, at least 1, at most `max_ms`. */

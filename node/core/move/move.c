@@ -36,6 +36,7 @@ void move_free(struct move *move)
     copy_serves_free(&move->copy_serves);
     move_raises_free(move);
     pool_free(&move->changes);
+    pool_free(&move->quorum_changes);
     free(move->removals);
     move_recover_free(move);
     move_give_free(move);

@@ -11,6 +11,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"
+#include "core/move/quorum_change.h"
 #include "core/version/negotiate.h"
 #include "core/view/lineage.h"
 
@@ -25,8 +26,9 @@ struct change_parked {
     struct rpc_origin origin;
     node_id node;
     node_id through; /* whom it was given to; 0: it is this node's */
-    enum { CHANGE_RING, CHANGE_JOIN, CHANGE_STRIPE, CHANGE_RESUME, CHANGE_UPGRADE } kind;
+    enum { CHANGE_RING, CHANGE_JOIN, CHANGE_STRIPE, CHANGE_RESUME, CHANGE_UPGRADE, CHANGE_QUORUM } kind;
     bool forced, accepts_loss;
+    bool is_strict;    /* of CHANGE_QUORUM */
     uint32_t copies;   /* 0: it is about a member */
     char message[120]; /* with OK */
 };
@@ -258,6 +260,20 @@ static bool may_join(const struct core *core, struct refusal *refusal, char mess
     return true;
 }
 
+static bool may_set_quorum(const struct core *core, struct slice word, bool *ret_is_strict,
+                           struct refusal *refusal)
+{
+    *ret_is_strict = slice_equal(word, slice_str("strict"));
+    if (!*ret_is_strict && !slice_equal(word, slice_str("sloppy")))
+        return refuse(refusal, TOYSTORE_INVALID, "quorum must be strict or sloppy");
+    if (!view_newest(core))
+        return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is not in a cluster yet");
+    return protocol_allows(core, PROTOCOL_QUORUM_SETTING) ||
+           refuse(refusal, TOYSTORE_CONFLICT,
+                  "an older toystore is still in the cluster, or the upgrade is held; see "
+                  "toystore upgrade");
+}
+
 /* For a forced removal. */
 static bool seems_down(const struct core *core, node_id id, struct refusal *refusal)
 {
@@ -327,6 +343,13 @@ static void copies_kept(struct core *core, uint64_t handle, const struct toystor
     pool_delete(&core->move->changes, handle);
 }
 
+static void quorum_on_changed(struct core *core, uint64_t handle, enum toystore_status status,
+                              const char *message)
+{
+    answer(core, pool_get(&core->move->changes, handle), status, message);
+    pool_delete(&core->move->changes, handle);
+}
+
 static bool add_removal(struct move *move, node_id id)
 {
     for (size_t i = 0; i < move->removal_count; i++)
@@ -345,6 +368,10 @@ static bool carry_out(struct core *core, const struct change_parked *parked, str
     struct move *move = core->move;
     if (parked->copies != 0) {
         move_copies_put(core, parked->copies, copies_kept, resume.handle);
+        return true;
+    }
+    if (parked->kind == CHANGE_QUORUM) {
+        quorum_change_start(core, parked->is_strict, quorum_on_changed, resume.handle);
         return true;
     }
     if (parked->kind != CHANGE_RING && parked->kind != CHANGE_JOIN) { /* judge() has begun it */
@@ -426,9 +453,12 @@ static bool judge(struct core *core, const struct core_change *in, struct change
                    : slice_equal(in->what, slice_str("resume"))  ? CHANGE_RESUME
                    : slice_equal(in->what, slice_str("stripe"))  ? CHANGE_STRIPE
                    : slice_equal(in->what, slice_str("upgrade")) ? CHANGE_UPGRADE
+                   : slice_equal(in->what, slice_str("quorum"))  ? CHANGE_QUORUM
                                                                  : CHANGE_RING;
     if (parked->kind == CHANGE_JOIN)
         return may_join(core, refusal, parked->message);
+    if (parked->kind == CHANGE_QUORUM)
+        return may_set_quorum(core, in->member, &parked->is_strict, refusal);
     if (parked->kind == CHANGE_RESUME) {
         char reason[300];
         return move_resume(core, reason, sizeof reason) ||
@@ -568,4 +598,5 @@ void move_handle_change(struct core *core, const struct rpc_request *request)
 void move_changes_init(struct move *move)
 {
     pool_init(&move->changes, sizeof(struct change_parked), CHANGES_MAX);
+    quorum_changes_init(&move->quorum_changes);
 }

@@ -90,6 +90,8 @@ struct move {
     struct blob *proposal;
     uint64_t propose_at_us; /* 0: nobody is new */
     unsigned vain;          /* proposals in a row */
+    struct pool quorum_changes; /* see quorum_change.c */
+
     /* move_copies.c */
     bool asking;            /* for the setting */
     uint64_t copies_at_us;  /* it is asked for again */

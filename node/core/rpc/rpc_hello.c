@@ -5,6 +5,7 @@
 #include "core/members/members.h"
 #include "core/members/progress.h"
 #include "core/members/protocol.h"
+#include "core/members/quorum_setting.h"
 #include "core/rpc/rpc_priv.h"
 
 #include <stdio.h>
@@ -140,6 +141,9 @@ void hello_hear_reply(struct core *core, const char *host, struct slice result)
         progress_hear(core, reply.node, reply.own, reply.confirmed);
     forks_remember(core, &greeting);
     progress_hear_of_self(core, reply.node, reply.remembered, reply.layout);
+    struct hello_quorum_reply quorum;
+    if (hello_quorum_reply_decode(result, &quorum))
+        quorum_setting_hear(core, quorum.cluster_id, quorum.quorum_revision);
 }
 
 /* False: no word in common, or one that the cluster has left behind; `error` says the way out. */
@@ -233,7 +237,7 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
         core->hooks->describe_lineage(core, hello.node, &lineage);
         ancestries = forks_describe(core, hello.node, &items);
     }
-    RPC_REPLY(core, origin, hello_ancestry_reply,
+    RPC_REPLY(core, origin, hello_quorum_reply,
               {.status = (uint32_t)status,
                .message = slice_str(error),
                .version = core->protocol.agreed,
@@ -251,7 +255,8 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                .host = slice_str(runs_at.host),
                .port = runs_at.port,
                .lineage = buf_slice(&lineage),
-               .ancestries = ancestries});
+               .ancestries = ancestries,
+               .quorum_revision = quorum_setting_revision(core)});
     buf_free(&lineage);
     buf_free(&items);
 }

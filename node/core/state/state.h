@@ -103,6 +103,12 @@ struct protocol {
     struct timer again;
 };
 
+/* See core/members/quorum_setting.h. */
+struct quorum_setting {
+    uint64_t revision, stored_revision;
+    struct timer again;
+};
+
 enum outbox_id { OUTBOX_LOSSES, OUTBOX_ADMIN_LOG, OUTBOX_COUNT };
 
 struct core {
@@ -150,6 +156,7 @@ struct core {
 
     struct pacer pacer;
     struct protocol protocol;
+    struct quorum_setting quorum_setting;
     struct members *members;
     struct progress_state *progress;
     struct rpc *rpc;

@@ -6,6 +6,7 @@
 #include "core/swim/swim.h"
 #include "core/members/identity.h"
 #include "core/members/progress.h"
+#include "core/members/quorum_setting.h"
 #include "core/swim/known_clients.h"
 #include "core/swim/swim_priv.h"
 
@@ -215,6 +216,7 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
     if (m != NULL && datagram.from != core->id) {
         swim_clock_announced(core, m, datagram.cluster_us);
         swim_clock_heard(core, m, datagram.wall_us);
+        quorum_setting_hear(core, datagram.cluster_id, datagram.quorum_revision);
         condition_heard(&m->condition, &datagram.condition);
         if (progress_hear(core, datagram.from, datagram.progress, (struct node_progress){0}))
             rpc_ping(core, datagram.from, TELL_TIMEOUT_MS, NULL, 0);

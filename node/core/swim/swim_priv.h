@@ -158,6 +158,7 @@ struct datagram {
     struct condition condition;
     struct node_progress progress;
     uint64_t cluster_us; /* the sender's swim_clock_announced_us() */
+    uint64_t quorum_revision; /* see core/members/quorum_setting.h */
     node_id from, target;
     struct cursor news; /* news_read until it is at its end */
 };

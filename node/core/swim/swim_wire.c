@@ -2,13 +2,14 @@
  * up to its end; a payload of a full exchange is pieces of news alone. Whatever is read is bounded
  * and checked: anybody can send a datagram. */
 #include "core/members/progress.h"
+#include "core/members/quorum_setting.h"
 #include "core/swim/swim_priv.h"
 
 #include "wire/messages.h"
 #include "wire/pack.h"
 
 /* DATAGRAM_LEAST: what the first version sends. A storage node adds its counters and the
- * cluster's time to the rest. */
+ * cluster's time to the rest. Once the quorum setting has a revision, every member adds that too. */
 enum { DATAGRAM_FORMAT = 1, DATAGRAM_LEAST = 7, DATAGRAM_FIELDS = 11 };
 
 static void put_text(struct buf *out, const char *text)
@@ -53,10 +54,11 @@ void datagram_begin(struct buf *out, const struct core *core, enum datagram_type
                     node_id target)
 {
     bool first_version = core->protocol.speaks == 1; /* it says no more than its clock */
-    bool has_progress = !first_version && core->config.storing;
+    uint64_t quorum_revision = quorum_setting_revision(core);
+    bool has_progress = !first_version && (core->config.storing || quorum_revision != 0);
     bool has_disk = has_progress || (!first_version && core->condition.disk_size != 0);
     int fields = first_version ? DATAGRAM_LEAST + 1
-                 : has_progress ? DATAGRAM_FIELDS + 2
+                 : has_progress ? DATAGRAM_FIELDS + 2 + (quorum_revision != 0)
                  : has_disk    ? DATAGRAM_FIELDS
                                : DATAGRAM_FIELDS - 2;
     pack_array(out, (uint32_t)fields + PROTOCOL_TAIL);
@@ -75,8 +77,10 @@ void datagram_begin(struct buf *out, const struct core *core, enum datagram_type
         pack_u64(out, core->condition.disk_free);
     }
     if (has_progress) {
-        wire_put_PROGRESS(out, progress_own(core));
+        wire_put_PROGRESS(out, core->config.storing ? progress_own(core) : (struct node_progress){0});
         pack_u64(out, swim_clock_announced_us(core));
+        if (quorum_revision != 0)
+            pack_u64(out, quorum_revision);
     }
     put_tail(out);
 }
@@ -109,6 +113,8 @@ bool datagram_decode(struct slice bytes, struct datagram *ret)
         ret->progress = (struct node_progress){0};
     if (!has_progress || count == DATAGRAM_FIELDS + 1 || !cursor_u64(&ahead, &ret->cluster_us))
         ret->cluster_us = 0;
+    if (!has_progress || count <= DATAGRAM_FIELDS + 2 || !cursor_u64(&ahead, &ret->quorum_revision))
+        ret->quorum_revision = 0;
     for (uint32_t i = DATAGRAM_FIELDS; i < count; i++)
         if (!cursor_skip(&cursor, NULL))
             return false;

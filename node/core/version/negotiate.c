@@ -3,6 +3,7 @@
 #include "core/version/negotiate.h"
 #include "core/members/members_priv.h"
 #include "core/members/protocol.h"
+#include "core/members/quorum_setting.h"
 #include "core/view/view.h"
 #include "wire/blockers.h"
 #include "wire/reports.h"
@@ -390,6 +391,8 @@ void negotiate_report(const struct core *core, struct arena *arena, struct statu
     status->protocol_supported = known_u64(protocol->speaks);
     status->upgrade_hold = known_text(core->levels->hold_file ? core->levels->hold_file : "");
     status->upgrade_held = known_bool(holds);
+    if (view_newest(core) != NULL)
+        status->quorum = known_text(quorum_setting_word(core));
     status->protocol_waits_for.is_known = true;
     if (holds)
         report_blocker(arena, status, core->self.name, BLOCKER_HOLDS);

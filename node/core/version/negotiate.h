@@ -42,7 +42,8 @@ void negotiate_handle(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_WANT. It only replies, because no version waits for a member's request. */
 void negotiate_handle_want(struct core *core, const struct rpc_request *request);
 struct status_report;
-/* Adds the active version, and the processes that block the next one, to "status". */
+/* Adds the active version, the processes that block the next one, and the quorum setting to
+ * "status". */
 void negotiate_report(const struct core *core, struct arena *arena, struct status_report *status);
 
 #endif

@@ -3,6 +3,7 @@
  * Enters from view_admit, move (a layout was chosen or finished) and gossip; leaves to
  * view_changed.
  */
+#include "core/members/quorum_setting.h"
 #include "core/view/view_priv.h"
 
 #include <stdio.h>
@@ -194,6 +195,10 @@ static void fetch_answer(struct core *core, uint64_t handle, uint64_t number,
         fetch_end(core);
         return;
     }
+    /* Before the layout, without which a new member serves no request. */
+    struct layout_quorum_reply quorum;
+    if (layout_quorum_reply_decode(answer->result, &quorum))
+        quorum_setting_raise(core, quorum.quorum_revision);
     if (number == 0) {
         fetch->oldest = reply.oldest;
         fetch->newest = reply.newest;
@@ -239,7 +244,10 @@ void view_handle_layout(struct core *core, const struct rpc_request *request)
     }
     struct buf bytes = {0};
     layout_encode(&bytes, layout);
-    RPC_REPLY(core, &request->origin, layout_reply,
-              {.oldest = views->oldest, .newest = views->newest, .layout = buf_slice(&bytes)});
+    RPC_REPLY(core, &request->origin, layout_quorum_reply,
+              {.oldest = views->oldest,
+               .newest = views->newest,
+               .layout = buf_slice(&bytes),
+               .quorum_revision = quorum_setting_revision(core)});
     buf_free(&bytes);
 }

@@ -40,7 +40,8 @@ COMP_LINE="toystore --node $(host 1):3001 secret --http --below pho" COMPREPLY=(
 COMP_POINT=${#COMP_LINE}
 _toystore toystore pho --below
 [ "${COMPREPLY[*]}" = "phone photos/" ] || fail "--below pho is completed to ${COMPREPLY[*]}"
-offers "config " "history copies retention history-limit stripe backup-interval mirror-interval"
+offers "config " "history copies retention history-limit stripe backup-interval mirror-interval quorum"
+offers "config quorum s" "strict sloppy"
 offers "config history o" "on off"
 
 # A member that has no name is called by its address.

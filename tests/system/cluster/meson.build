@@ -12,6 +12,7 @@ cluster_tests = [
   'members_leave',
   'one_of_three_dies',
   'passing_address',
+  'quorum_setting',
   'rebalance_partitions',
   'refused_or_unknown',
   'relays',
