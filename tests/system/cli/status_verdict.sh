@@ -12,7 +12,7 @@ shows() { # PATTERN: as the first line on a terminal
 
 start_cluster 3
 wait_for 30 shows "$well" || fail "a cluster that is well: $(cat "$work/out")"
-[ "$(tail -n +2 "$work/out" | sed 's/check: .*/check/' | xargs)" = "last check last backup: none" ] ||
+[ "$(tail -n +2 "$work/out" | sed 's/check: .*/check/' | xargs)" = "last check last backup: none quorum: sloppy" ] ||
     fail "below the summary: $(cat "$work/out")"
 in_terminal -v
 grep -q '^partitions_owned ' "$work/out" || fail "nothing more with -v: $(cat "$work/out")"
