@@ -88,7 +88,9 @@ static void print_quotas(json_t *json)
     struct arena arena = {0};
     const struct quota_setting_list *quotas = REPORT_READ(quota_setting_list, &arena, json);
     FOR_ITEMS (quota, *quotas) {
-        printf("quotas %s %lld", columns_listed_path("", quota->path), quota->bytes);
+        char size[COLUMNS_SIZE_TEXT_SIZE];
+        printf("quotas %s %s", columns_listed_path("", quota->path),
+               columns_size((uint64_t)quota->bytes, size));
         if (quota->files != 0)
             printf(" %lld", quota->files);
         puts("");

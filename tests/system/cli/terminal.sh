@@ -30,6 +30,7 @@ du d|3\.0 MiB|3145728
 du --physical d|3\.0 MiB +3\.[0-9] MiB|3145728
 quota|1\.5 GiB|1610612736
 config|^history-limit 2\.0 GiB|2147483648
+config quotas|^quotas d 1\.5 GiB|1610612736
 ls -l d|3\.0 MiB|3145728
 history d/f|UTC  3\.0 MiB|3145728
 END
