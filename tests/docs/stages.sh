@@ -13,6 +13,7 @@ seeds sim
 links docs
 itself runner
 disk system disk
+rollback system recovery
 leaves system,leaks mount
 mirror system mirror
 release system upgrade
@@ -46,6 +47,7 @@ declare -A tests_of=(
     [threads]='threads/api'
     [libfuzzer]='libfuzzer/decoder'
     [system-cluster]='plain/disk'
+    [system-repair]='plain/rollback'
     [system-mount]='plain/leaves'
     [system-snapshots]='plain/mirror'
     [system-release]='plain/release'
@@ -64,16 +66,16 @@ for stage in "${stages[@]}"; do
 done
 
 # A stage that fails does not stop the others, and repeats nothing.
-PLAN_disk=1 run 1 '22 passed, 1 failed' tests/run --all --strict
+PLAN_disk=1 run 1 '23 passed, 1 failed' tests/run --all --strict
 ran "${tests_of[*]}"
 [ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
-[ "$(tail -n 1 out)" = '22 passed, 1 failed' ] || fail "the totals are not the last line"
+[ "$(tail -n 1 out)" = '23 passed, 1 failed' ] || fail "the totals are not the last line"
 
 # A suite selects its tests in every stage, or in the given ones.
 run 0 '3 passed, 0 failed' tests/run fuzz
 ran 'plain/decoder sanitized/decoder libfuzzer/decoder'
 run 0 '1 passed, 0 failed' tests/run --stage address fuzz
 ran 'sanitized/decoder'
-run 0 '10 passed, 0 failed' tests/run --long system
-started 'disk leaves mirror release restores reader guest keys later soak'
+run 0 '11 passed, 0 failed' tests/run --long system
+started 'disk rollback leaves mirror release restores reader guest keys later soak'
 finish
