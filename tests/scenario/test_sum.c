@@ -12,11 +12,8 @@ struct total {
     uint64_t first_bytes;
 };
 
-static struct total sum(unsigned node, const char *prefix)
+static struct total total_of(const struct toystore_result *result)
 {
-    struct toystore_request request = {
-        .type = TOYSTORE_SUM, .key = bytes_text(prefix), .limit = 2, .deadline_ms = 20000};
-    const struct toystore_result *result = cluster_call(node, &request);
     struct total total = {.status = result->status};
     struct sums sums;
     if (result->status != TOYSTORE_OK)
@@ -36,6 +33,13 @@ static struct total sum(unsigned node, const char *prefix)
         total.first_bytes = line.bytes;
     }
     return total;
+}
+
+static struct total sum(unsigned node, const char *prefix)
+{
+    struct toystore_request request = {
+        .type = TOYSTORE_SUM, .key = bytes_text(prefix), .limit = 2, .deadline_ms = 20000};
+    return total_of(cluster_call(node, &request));
 }
 
 static void is(struct total total, uint64_t bytes, uint64_t files, uint64_t directories)
@@ -118,6 +122,115 @@ static void a_renamed_directory_counts_where_it_is(void **state)
     cluster_stop();
 }
 
+/* ---- directories that move during a count ---- */
+
+enum { LEVEL_MS = 400, LEVELS = 6 };
+
+struct count {
+    bool has_ended;
+    struct total total;
+};
+
+static void count_on_result(void *arg, const struct toystore_result *result)
+{
+    *(struct count *)arg = (struct count){true, total_of(result)};
+}
+
+static void count_begin(unsigned node, struct count *count)
+{
+    struct toystore_request request = {.type = TOYSTORE_SUM, .key = bytes_text(""), .limit = 2};
+    *count = (struct count){0};
+    cluster_submit(node, &request, count_on_result, count);
+}
+
+/* Returns a client whose counts take LEVEL_MS for each level of the tree. */
+static unsigned slow_counter(void)
+{
+    unsigned client = cluster_join_client();
+    cluster_run_ms(1000);
+    cluster_slow(METHOD_SUM, client, CLUSTER_ANY_NODE, LEVEL_MS);
+    return client;
+}
+
+/* Moves a directory up and down again, during each level of a count. */
+static void move_at_each_level(struct mounted *mounted, unsigned counter)
+{
+    static const char *const places[] = {"/d/many/more", "/up"};
+    struct count count;
+    for (unsigned i = 0; i < 2 * LEVELS; i++) {
+        count_begin(counter, &count);
+        cluster_run_ms(i / 2 * LEVEL_MS + LEVEL_MS / 2);
+        assert_int_equal(mounted_rename(mounted, places[i % 2], places[1 - i % 2]), 0);
+        cluster_run_until(&count.has_ended, 60000);
+        is(count.total, TREE_BYTES, 3, 4);
+    }
+}
+
+static void a_directory_that_moves_meanwhile_counts_once(void **state)
+{
+    (void)state;
+    cluster_start(5);
+    struct mounted *mounted = make_tree(0);
+    move_at_each_level(mounted, slow_counter());
+    mounted_free(mounted);
+    cluster_stop();
+}
+
+static void moves_are_found_without_the_logs_of_names(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    struct mounted *mounted = make_tree(0);
+    unsigned counter = slow_counter();
+    cluster_lose(METHOD_NAME_LOG, true);
+    move_at_each_level(mounted, counter);
+    mounted_free(mounted);
+    cluster_stop();
+}
+
+/* The count has not seen the new parent either. */
+static void a_directory_moves_into_a_new_one(void **state)
+{
+    (void)state;
+    struct count count;
+    cluster_start(3);
+    struct mounted *mounted = make_tree(0);
+    count_begin(slow_counter(), &count);
+    cluster_run_ms(2 * LEVEL_MS + LEVEL_MS / 2);
+    assert_int_equal(mounted_mkdir(mounted, "/new"), 0);
+    assert_int_equal(mounted_mkdir(mounted, "/new/below"), 0);
+    assert_int_equal(mounted_rename(mounted, "/d/many/more", "/new/below/more"), 0);
+    cluster_run_until(&count.has_ended, 60000);
+    is(count.total, TREE_BYTES, 3, 6);
+    assert_string_equal(count.total.first, "new");
+    mounted_free(mounted);
+    cluster_stop();
+}
+
+static void a_directory_that_never_rests_counts_once(void **state)
+{
+    (void)state;
+    static const char *const places[] = {"/d/many/more", "/up", "/d/few/x", "/d/y", "/d/z"};
+    struct count count;
+    size_t at = 0;
+    cluster_start(5);
+    struct mounted *mounted = make_tree(0);
+    unsigned counter = cluster_join_client();
+    for (unsigned i = 0; i < 200; i++) {
+        cluster_slow(METHOD_SUM, counter, CLUSTER_ANY_NODE, 1 + i % 23);
+        count_begin(counter, &count);
+        for (unsigned moves = 0; !count.has_ended; moves++) {
+            size_t next = (at + 1 + (i + moves / 3) % 4) % ARRAY_COUNT(places);
+            assert_true(moves < 10000);
+            assert_int_equal(mounted_rename(mounted, places[at], places[next]), 0);
+            at = next;
+        }
+        is(count.total, TREE_BYTES, 3, 4);
+    }
+    mounted_free(mounted);
+    cluster_stop();
+}
+
 /* One that was away lacks what was written meanwhile, until it has compared. */
 static void who_was_away_does_not_count(void **state)
 {
@@ -152,6 +265,10 @@ int main(void)
         cmocka_unit_test(all_below_counts),
         cmocka_unit_test(several_members_count_together),
         cmocka_unit_test(a_renamed_directory_counts_where_it_is),
+        cmocka_unit_test(a_directory_that_moves_meanwhile_counts_once),
+        cmocka_unit_test(moves_are_found_without_the_logs_of_names),
+        cmocka_unit_test(a_directory_moves_into_a_new_one),
+        cmocka_unit_test(a_directory_that_never_rests_counts_once),
         cmocka_unit_test(who_was_away_does_not_count),
         cmocka_unit_test(older_members_refuse),
     };

@@ -6,7 +6,8 @@
 #define SORTERS_OF(census)                                                                         \
     {                                                                                              \
         &(census)->level, &(census)->next_level, &(census)->entries, &(census)->directories,       \
-            &(census)->files, &(census)->twins, &(census)->lines                                   \
+            &(census)->files, &(census)->twins, &(census)->lines, &(census)->relocated,            \
+            &(census)->arrivals                                                                    \
     }
 
 /* ---- tasks ---- */
@@ -28,6 +29,7 @@ void sum_task_free(struct sum_task *task)
     blob_unref(&task->after_name);
     blob_unref(&task->partitions);
     blob_unref(&task->reply);
+    blob_unref(&task->arrival);
     free(task);
 }
 
@@ -54,16 +56,29 @@ struct sum_place sum_task_place(const struct sum_task *task, size_t index, struc
 
 /* ---- phases ---- */
 
+/* Returns false if the reply is malformed. */
+static bool take_reply(struct census *census, struct sum_task *task)
+{
+    if (task->kind == TASK_DIRECTORIES)
+        return census_take_directories(census, task);
+    if (task->kind == TASK_FILES)
+        return census_take_files(census, task);
+    census_take_arrival(census, blob_slice(task->arrival));
+    if (task->kind == TASK_LOOKUP)
+        census_take_entry(census, task);
+    else if (task->kind == TASK_LOCATE)
+        task->done++;
+    else
+        census_take_changes(census, task);
+    return true;
+}
+
 /* Counts the tasks' replies, frees the finished tasks, and returns the number of the others. */
 static size_t take_replies(struct census *census)
 {
     size_t left = 0;
     LIST_ITEMS (struct sum_task, task, &census->tasks, link) {
-        if (task->reply != NULL && task->kind == TASK_LOOKUP)
-            census_take_entry(census, task);
-        else if (task->reply != NULL &&
-                 !(task->kind == TASK_FILES ? census_take_files(census, task)
-                                            : census_take_directories(census, task)))
+        if (task->reply != NULL && !take_reply(census, task))
             census->phase = CENSUS_MALFORMED;
         blob_unref(&task->reply);
         if (task->done == sum_task_count(task))
@@ -76,28 +91,47 @@ static size_t take_replies(struct census *census)
 
 static bool add_task(struct census *census, size_t count)
 {
-    if (census->phase == CENSUS_ENTRIES)
+    switch (census->phase) {
+    case CENSUS_DIRECTORIES:
+        return count < CENSUS_BATCHES && census_next_directories(census);
+    case CENSUS_ENTRIES:
         return count < CENSUS_LOOKUPS && census_next_entry(census);
-    return count < CENSUS_BATCHES &&
-           (census->phase == CENSUS_FILES ? census_next_files(census)
-                                          : census_next_directories(census));
+    case CENSUS_RELOCATED:
+        return count < CENSUS_LOOKUPS && census_next_relocated(census);
+    case CENSUS_FILES:
+        return count < CENSUS_BATCHES && census_next_files(census);
+    default:
+        return census_next_changes(census);
+    }
 }
 
-static void next_phase(struct census *census)
+static enum census_phase next_phase(struct census *census)
 {
-    if (census->phase == CENSUS_DIRECTORIES) {
+    switch (census->phase) {
+    case CENSUS_START:
+        return CENSUS_DIRECTORIES;
+    case CENSUS_DIRECTORIES:
         sorter_seal(&census->entries);
-        census->phase = CENSUS_ENTRIES;
-    } else if (census->phase == CENSUS_FILES) {
+        return CENSUS_ENTRIES;
+    case CENSUS_ENTRIES:
+        census->is_log_due = !census_descend(census);
+        return census->is_log_due ? CENSUS_LOG : CENSUS_DIRECTORIES;
+    case CENSUS_LOG:
+        return CENSUS_LOCATIONS;
+    case CENSUS_LOCATIONS:
+        sorter_seal(&census->relocated);
+        return CENSUS_RELOCATED;
+    case CENSUS_RELOCATED:
+        if (census_catch_up(census))
+            return CENSUS_DIRECTORIES;
+        census_count_directories(census);
+        sorter_seal(&census->files);
+        return CENSUS_FILES;
+    default:
         sorter_clear(&census->files);
         census_count_twins(census);
         census_encode_result(census);
-        census->phase = CENSUS_COMPLETE;
-    } else if (census_descend(census)) {
-        census->phase = CENSUS_DIRECTORIES;
-    } else {
-        sorter_seal(&census->files);
-        census->phase = CENSUS_FILES;
+        return CENSUS_COMPLETE;
     }
 }
 
@@ -108,7 +142,7 @@ void census_advance(struct census *census)
         if (add_task(census, count))
             count++;
         else if (count == 0)
-            next_phase(census);
+            census->phase = next_phase(census);
         else
             return;
     }
@@ -128,7 +162,8 @@ size_t census_buffered_bytes(const struct census *census)
 void census_init(struct census *census, struct slice prefix, size_t lines_wanted,
                  size_t buffer_size)
 {
-    *census = (struct census){.lines_wanted = min_size(lines_wanted, CENSUS_LINES_MAX)};
+    *census = (struct census){.lines_wanted = min_size(lines_wanted, CENSUS_LINES_MAX),
+                              .is_log_due = true};
     struct sorter *sorters[] = SORTERS_OF(census);
     list_init(&census->tasks);
     scratch_init(&census->scratch, buffer_size);
@@ -145,6 +180,7 @@ void census_free(struct census *census)
     for (size_t i = 0; i < ARRAY_COUNT(sorters); i++)
         sorter_clear(sorters[i]);
     scratch_free(&census->scratch);
+    blob_unref(&census->log_position);
     buf_free(&census->result);
     free(census->cached_lines);
 }

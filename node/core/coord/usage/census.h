@@ -8,6 +8,7 @@
 
 #include "base/list.h"
 #include "base/sorter.h"
+#include "rules/key.h"
 #include "wire/messages.h"
 
 enum {
@@ -45,9 +46,28 @@ struct sum_entry {
     uint64_t size;
 };
 
+/* The name of a location record. */
+struct sum_directory_id {
+    char text[OP_TEXT_SIZE];
+};
+
+/* A directory at the name to which it has moved. That key and the directory's prefix follow. */
+struct sum_arrival {
+    uint32_t flags, key_size;
+};
+
+enum sum_task_kind {
+    TASK_DIRECTORIES,
+    TASK_FILES,
+    TASK_LOOKUP,
+    TASK_LOCATE,   /* finds the directory whose sum_directory_id is the text */
+    TASK_LOG,      /* reads the logs from the position in the text; `after_name` gets the next */
+    TASK_LOCATIONS /* lists location records. Both reply with an array of sum_directory_id. */
+};
+
 struct sum_task {
     struct list link;
-    enum sum_task_kind { TASK_DIRECTORIES, TASK_LOOKUP, TASK_FILES } kind;
+    enum sum_task_kind kind;
     struct blob *items, *text; /* sum_file for TASK_FILES, otherwise sum_place */
     /* The position to continue at. It is valid on every replica. */
     size_t done;
@@ -57,6 +77,8 @@ struct sum_task {
     struct blob *partitions; /* the bitmap of those that TASK_DIRECTORIES covers; NULL: all */
     struct blob *reply;      /* NULL: the request has yet to succeed */
     struct sum_entry entry;
+    struct blob *arrival; /* a sum_arrival that a TASK_LOOKUP or TASK_LOCATE has found, or NULL */
+    bool has_more;        /* there are more location records, or the logs have a gap */
 };
 
 struct sum_amount {
@@ -65,8 +87,12 @@ struct sum_amount {
 
 struct census {
     enum census_phase {
+        CENSUS_START,       /* opens the logs of changed location records */
         CENSUS_DIRECTORIES, /* reads one level of the tree */
         CENSUS_ENTRIES,     /* gets the entries of that level for which the index is not enough */
+        CENSUS_LOG,         /* reads those logs, after the last level */
+        CENSUS_LOCATIONS,   /* lists all location records, if the logs have a gap */
+        CENSUS_RELOCATED,   /* finds their directories; the walk goes on with the missed ones */
         CENSUS_FILES,       /* requests the sizes of the files that have a file record */
         CENSUS_COMPLETE,    /* `result` is set */
         CENSUS_MALFORMED    /* a reply was malformed, and may have been counted in part */
@@ -81,6 +107,12 @@ struct census {
     uint32_t depth;
     struct hash128 last_place;
     uint64_t level_digest, earlier_digest;
+
+    /* census_moves.c */
+    struct sorter relocated, arrivals;
+    struct blob *log_position;
+    bool is_log_due, has_log_gap;
+    unsigned catch_ups;
 
     /* census_files.c */
     struct sorter files, twins;
@@ -122,6 +154,12 @@ static inline struct sum_task *sum_task_of(struct list *link)
     return container_of(link, struct sum_task, link);
 }
 
+/* Only for a sorter that is not sealed. */
+static inline bool census_sorter_is_empty(const struct sorter *sorter)
+{
+    return sorter->records.size == 0 && sorter->run_count == 0;
+}
+
 /* Each census_next_*() adds a task, or returns false if its phase needs no more. Each
  * census_take_*() counts a task's reply and advances the task, or returns false if the reply is
  * malformed. */
@@ -133,8 +171,29 @@ bool census_next_directories(struct census *census);
 bool census_take_directories(struct census *census, struct sum_task *task);
 bool census_next_entry(struct census *census);
 void census_take_entry(struct census *census, struct sum_task *task);
-/* Moves a usage count one directory level down. After the last, sums up and returns false. */
+/* Queues a subdirectory for the next level. */
+void census_queue_subdirectory(struct census *census, const struct sum_place *parent,
+                               struct slice name, struct slice prefix, uint32_t flags);
+/* Makes the queued directories the current level. Returns false if there are none. */
+bool census_enter_level(struct census *census);
+/* Ends the current level, and does the same unless the directories form a cycle. */
 bool census_descend(struct census *census);
+/* Returns the line and the kind in a value of census->directories. */
+struct sum_place census_place_of_amount(struct slice value);
+/* Ends the walk, and adds up its directories. */
+void census_count_directories(struct census *census);
+
+/* ---- census_moves.c ---- */
+
+/* Queues a read of the logs, which end unless they are read every two minutes. */
+void census_add_log_task(struct census *census);
+bool census_next_changes(struct census *census);
+void census_take_changes(struct census *census, struct sum_task *task);
+bool census_next_relocated(struct census *census);
+/* `arrival` is a sum_arrival, or empty. */
+void census_take_arrival(struct census *census, struct slice arrival);
+/* Makes the directories that the walk has missed the current level. Returns false if none. */
+bool census_catch_up(struct census *census);
 
 /* ---- census_files.c ---- */
 

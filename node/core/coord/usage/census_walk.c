@@ -1,6 +1,7 @@
 /* census_walk: reads a tree level by level, with many directories in each request, in the order of
  * the index. A directory that is renamed during the count may be read on two levels. Its amounts
- * are therefore sorted by its prefix, and only those of the first level count. */
+ * are therefore sorted by its prefix, and only those of the first level count. It may also be
+ * read on none; see census_moves.c. */
 #include "core/coord/usage/census.h"
 
 #include "rules/annex.h"
@@ -29,9 +30,9 @@ static void queue_place(struct census *census, struct queued queued, struct slic
     SORTER_ADD(&census->next_level, BYTES_OF(token), BYTES_OF(queued), name, prefix);
 }
 
-/* Queues a subdirectory for the next level. Hidden directories (annexes) are counted only for
+/* Hidden directories (annexes) are counted only for
  * possible buckets: top-level directories, and flagged ones that a restore or mirror put deeper. */
-static void queue_subdirectory(struct census *census, const struct sum_place *parent,
+void census_queue_subdirectory(struct census *census, const struct sum_place *parent,
                                struct slice name, struct slice prefix, uint32_t flags)
 {
     bool is_line = parent->kind == PLACE_TOP;
@@ -65,12 +66,12 @@ void census_begin_walk(struct census *census, struct slice prefix)
 
 /* ---- the amounts of directories ---- */
 
-static void note_amount(struct census *census, struct slice prefix, uint32_t line,
+static void note_amount(struct census *census, struct slice prefix, const struct sum_place *place,
                         struct sum_amount amount)
 {
     struct hash128 token = key_token(prefix);
-    const uint64_t numbers[] = {census->depth, line, amount.bytes, amount.files,
-                                amount.directories};
+    const uint64_t numbers[] = {place->line,  place->kind,  census->depth,
+                                amount.bytes, amount.files, amount.directories};
     struct buf value = {0};
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
         wire_put_U64(&value, numbers[i]);
@@ -78,7 +79,16 @@ static void note_amount(struct census *census, struct slice prefix, uint32_t lin
     buf_free(&value);
 }
 
-static void count_directories(struct census *census)
+struct sum_place census_place_of_amount(struct slice value)
+{
+    struct cursor cursor = cursor_of(value);
+    uint64_t line = 0, kind = 0;
+    wire_get_U64(&cursor, &line);
+    wire_get_U64(&cursor, &kind);
+    return (struct sum_place){.line = (uint32_t)line, .kind = (enum place_kind)kind};
+}
+
+void census_count_directories(struct census *census)
 {
     struct sorter_record record;
     struct hash128 token = {0};
@@ -87,8 +97,9 @@ static void count_directories(struct census *census)
     while (sorter_next(&census->directories, &record)) {
         struct cursor cursor = cursor_of(record.value);
         struct sum_amount amount = {0};
-        uint64_t depth = 0, line = 0;
-        uint64_t *numbers[] = {&depth, &line, &amount.bytes, &amount.files, &amount.directories};
+        uint64_t line = 0, kind = 0, depth = 0;
+        uint64_t *numbers[] = {&line,         &kind,         &depth,
+                               &amount.bytes, &amount.files, &amount.directories};
         for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
             wire_get_U64(&cursor, numbers[i]);
         if (!slice_equal(record.key, BYTES_OF(token)))
@@ -114,15 +125,17 @@ static bool level_repeats(struct census *census)
 
 bool census_descend(struct census *census)
 {
-    bool is_last = level_repeats(census) ||
-                   (census->next_level.records.size == 0 && census->next_level.run_count == 0);
+    if (level_repeats(census))
+        sorter_clear(&census->next_level);
     sorter_clear(&census->entries);
     sorter_clear(&census->level);
-    if (is_last) {
-        sorter_clear(&census->next_level);
-        count_directories(census);
+    return census_enter_level(census);
+}
+
+bool census_enter_level(struct census *census)
+{
+    if (census_sorter_is_empty(&census->next_level))
         return false;
-    }
     census->level = census->next_level;
     sorter_init(&census->next_level, &census->scratch);
     sorter_seal(&census->level);
@@ -149,7 +162,7 @@ bool census_next_directories(struct census *census)
         if (place.kind == PLACE_LINE)
             place.line = census_new_line(census, slice_of(rest.data, queued.name_size));
         bool counts = place.kind == PLACE_LINE || place.kind == PLACE_BELOW;
-        note_amount(census, prefix, place.line, (struct sum_amount){.directories = counts});
+        note_amount(census, prefix, &place, (struct sum_amount){.directories = counts});
         if (queued.has_annexes)
             queue_annexes(census, prefix, place.line);
         buf_append(&places, &place, sizeof place);
@@ -179,7 +192,8 @@ static bool take_subdirectories(struct census *census, const struct sum_place *p
         } else {
             key_entries(&prefix, buf_slice(&key), directory.flags, &directory.file,
                         slice_of(NULL, 0));
-            queue_subdirectory(census, place, directory.name, buf_slice(&prefix), directory.flags);
+            census_queue_subdirectory(census, place, directory.name, buf_slice(&prefix),
+                                      directory.flags);
         }
         buf_free(&key);
         buf_free(&prefix);
@@ -219,7 +233,7 @@ bool census_take_directories(struct census *census, struct sum_task *task)
             return false;
         struct sum_place place = sum_task_place(task, task->done + item.at, &prefix);
         if (item.files > 0)
-            note_amount(census, prefix, place.line, (struct sum_amount){item.bytes, item.files, 0});
+            note_amount(census, prefix, &place, (struct sum_amount){item.bytes, item.files, 0});
         if (!take_records(census, place.line, &item.records) ||
             !take_subdirectories(census, &place, prefix, &item.directories))
             return false;
@@ -251,10 +265,11 @@ void census_take_entry(struct census *census, struct sum_task *task)
     struct slice key;
     struct sum_place place = sum_task_place(task, task->done++, &key);
     if (entry->kind == TOYSTORE_DIRECTORY)
-        queue_subdirectory(census, &place, key_name(key), blob_slice(task->reply), entry->flags);
+        census_queue_subdirectory(census, &place, key_name(key), blob_slice(task->reply),
+                                  entry->flags);
     else if (entry->kind == TOYSTORE_REFERENCE)
         census_add_file(census, (struct sum_file){.file = entry->file, .line = place.line});
     else if (entry->kind != TOYSTORE_TOMBSTONE)
-        note_amount(census, key_parent(key), place.line,
+        note_amount(census, key_parent(key), &place,
                     (struct sum_amount){stored_blocks(entry->size), 1, 0});
 }

@@ -1,5 +1,6 @@
 /* coord_sum: the state of one directory usage count. It is shared by coord_sum.c (its states),
- * coord_sum_members.c (who counts), coord_sum_round.c (requests) and coord_sum_lookup.c (gets). */
+ * coord_sum_members.c (who counts), coord_sum_round.c (requests), coord_sum_lookup.c (gets) and
+ * coord_sum_changes.c (renames). */
 #ifndef TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 #define TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 
@@ -30,6 +31,8 @@ struct coord_sum {
     size_t member_count;
     unsigned failures;   /* pauses since the last progress */
     node_id last_failed; /* avoided if the others suffice */
+
+    uint64_t log_read_us; /* when the last TASK_LOG began */
 
     struct buf asked; /* the tasks of this round, as pointers */
     size_t open;      /* their requests that have not ended */
@@ -62,10 +65,14 @@ void sum_ask(struct core *core, struct operation *operation);
 /* Ends the request of a task, which has failed unless the task has a reply. */
 void sum_request_end(struct core *core, struct coord_sum *sum, struct sum_task *task);
 
+/* ---- coord_sum_changes.c ---- */
+/* Starts the request of a TASK_LOG or TASK_LOCATIONS. */
+void sum_changes_start(struct core *core, struct coord_sum *sum, const struct sum_task *task);
+
 /* ---- coord_sum_lookup.c ---- */
 void sum_lookups_init(struct coord *coord);
 void sum_lookups_free(struct coord *coord);
-/* Starts the gets of a TASK_LOOKUP. Returns false if too many are in progress. */
+/* Starts the gets of a TASK_LOOKUP or TASK_LOCATE. Returns false if too many are running. */
 bool sum_lookup_start(struct core *core, struct coord_sum *sum, struct sum_task *task);
 
 #endif

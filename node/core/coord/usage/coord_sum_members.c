@@ -183,7 +183,7 @@ static void divide_files(struct core *core, struct coord_sum *sum, const struct 
 void sum_assign_tasks(struct core *core, struct coord_sum *sum)
 {
     LIST_ITEMS (struct sum_task, task, &sum->census.tasks, link) {
-        if (task->member != 0 || task->kind == TASK_LOOKUP)
+        if (task->member != 0 || (task->kind != TASK_FILES && task->kind != TASK_DIRECTORIES))
             continue;
         if (task->kind == TASK_FILES)
             divide_files(core, sum, task);

@@ -3,15 +3,15 @@
 #include "core/coord/usage/coord_sum.h"
 #include "core/view/view.h"
 
-enum { REQUEST_TIMEOUT_MS = 10000 };
+enum { REQUEST_TIMEOUT_MS = 10000, LOG_RENEW_MS = 30000 };
 
 void sum_request_end(struct core *core, struct coord_sum *sum, struct sum_task *task)
 {
-    if (task->reply != NULL) {
-        sum_on_progress(core, sum);
-    } else {
+    if (task->reply == NULL) {
         task->member = 0;
         sum_clear_members(sum);
+    } else if (task->kind != TASK_LOG) {
+        sum_on_progress(core, sum);
     }
     if (--sum->open == 0)
         sum_move(core, sum, SUM_CENSUS);
@@ -93,16 +93,24 @@ static struct blob *pack_request(struct core *core, const struct coord_sum *sum,
 void sum_ask(struct core *core, struct operation *operation)
 {
     struct coord_sum *sum = sum_of(operation);
+    enum census_phase phase = sum->census.phase;
+    if ((phase == CENSUS_DIRECTORIES || phase == CENSUS_ENTRIES) &&
+        core->now_us - sum->log_read_us >= LOG_RENEW_MS * 1000ULL)
+        census_add_log_task(&sum->census);
     sum_assign_tasks(core, sum);
     sum->asked.size = 0;
     LIST_ITEMS (struct sum_task, task, &sum->census.tasks, link) {
         uint64_t index = sum->asked.size;
         buf_append(&sum->asked, (const void *)&task, sizeof(struct sum_task *));
-        if (task->kind == TASK_LOOKUP) {
+        if (task->kind == TASK_LOOKUP || task->kind == TASK_LOCATE) {
             sum->open += sum_lookup_start(core, sum, task);
             continue;
         }
         sum->open++;
+        if (task->kind == TASK_LOG || task->kind == TASK_LOCATIONS) {
+            sum_changes_start(core, sum, task);
+            continue;
+        }
         rpc_call(core, task->member, task->kind == TASK_FILES ? METHOD_STORED : METHOD_SUM,
                  pack_request(core, sum, task), REQUEST_TIMEOUT_MS, request_on_reply,
                  sum->op.handle, index);
