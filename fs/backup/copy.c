@@ -338,6 +338,14 @@ static bool is_lost(struct pass *pass, const struct copy_entry *entry, int error
                                                     path_last_name(entry->path), cause));
 }
 
+static bool is_torn(struct pass *pass, const struct reply *found)
+{
+    if (found->error < 0)
+        return false;
+    struct toystore_op file = vfs_node_identity(found->node).file;
+    return lost_files_have_torn(pass->copier->lost, pass->io, &file);
+}
+
 /* Copies a file that is not a directory into the archive, with up to ATTEMPTS_MAX attempts if it
  * changes meanwhile. Returns true if the file was copied; otherwise marks it as vanished or lost,
  * or reports the failure. */
@@ -370,7 +378,11 @@ static bool copy_file(struct pass *pass, struct copy_entry *entry)
             tar_output_truncate(output, start);
         if (tar_output_position(output) == start && is_lost(pass, entry, error, cause)) {
             entry->row.mark = ROW_LOST;
-            copy_note_lost(pass->copier, entry->path, NULL);
+            copy_note_lost(pass->copier, entry->path,
+                           is_torn(pass, found)
+                               ? "left out, because a power cut has torn it before "
+                                 "any fsync"
+                               : NULL);
             return false;
         }
         bool changed = error == -ESTALE || error == -ENOENT;

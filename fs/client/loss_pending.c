@@ -68,17 +68,37 @@ enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDIN
     return state;
 }
 
-bool loss_pending_is_unsettled(struct remote *remote)
+static bool any_member(struct remote *remote, bool (*matches)(const struct status_report *status))
 {
-    bool is_unsettled = false;
+    bool is_found = false;
     struct cluster_report *cluster =
         REMOTE_FETCH(cluster_report, remote, "cluster", PATIENCE_MS_TEXT);
     for (size_t i = 0; cluster != NULL && i < cluster->members.count; i++) {
         struct status_report *status = cluster_decode_status(cluster, cluster->members.items[i].id);
-        is_unsettled |= status != NULL && (field_or(status->lost_files_checking, false) ||
-                                           field_or(status->lost_files_unsettled, false));
+        is_found |= status != NULL && matches(status);
         report_free(status);
     }
     report_free(cluster);
-    return is_unsettled;
+    return is_found;
+}
+
+static bool is_unsettled(const struct status_report *status)
+{
+    return field_or(status->lost_files_checking, false) ||
+           field_or(status->lost_files_unsettled, false);
+}
+
+bool loss_pending_is_unsettled(struct remote *remote)
+{
+    return any_member(remote, is_unsettled);
+}
+
+static bool is_checking_torn(const struct status_report *status)
+{
+    return field_or(status->torn_files_checking, false);
+}
+
+bool loss_pending_awaits_torn(struct remote *remote)
+{
+    return any_member(remote, is_checking_torn);
 }

@@ -21,4 +21,7 @@ enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDIN
  * they are acknowledged. */
 bool loss_pending_is_unsettled(struct remote *remote);
 
+/* Returns true if a storage node is searching for the files that a power cut has torn. */
+bool loss_pending_awaits_torn(struct remote *remote);
+
 #endif

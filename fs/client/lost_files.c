@@ -6,20 +6,23 @@
 #include "client/file_extents.h"
 #include "client/loss_pending.h"
 #include "client/loss_record.h"
+#include "client/waiting.h"
 #include "rules/reported_ids.h"
 #include "fs/core/store/keys.h"
 #include "rules/lost_parts.h"
+#include "rules/torn.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
 
-enum { DEADLINE_MS = 10000 };
+enum { DEADLINE_MS = 10000, POLL_MS = 200 };
 
 struct answer {
     bool done;
     enum toystore_status status;
     struct toystore_op file;
+    uint32_t flags;
     struct buf value;
 };
 
@@ -31,6 +34,7 @@ static void answer_on_result(void *arg, const struct toystore_result *result)
     if (result->status != TOYSTORE_OK || result->version_count == 0)
         return;
     answer->file = result->versions[0].attributes.file;
+    answer->flags = result->versions[0].attributes.flags;
     buf_append(&answer->value, result->versions[0].value.data, result->versions[0].value.size);
 }
 
@@ -68,12 +72,28 @@ static bool is_all_acknowledged(struct remote *remote)
     return is_empty;
 }
 
+/* A node says that it searches only while the search advances, so this needs no deadline. */
+static void await_torn_search(struct remote *remote)
+{
+    if (!loss_pending_awaits_torn(remote))
+        return;
+    waiting_for("the search for files that a power cut has torn");
+    do
+        waiting_sleep(POLL_MS);
+    while (*remote_error(remote) == '\0' && loss_pending_awaits_torn(remote));
+    waiting_end();
+}
+
 void lost_files_read(struct store_client *client, struct lost_files *ret)
 {
     struct remote *remote = client->remote;
     uint64_t at_us = remote_at_us(remote);
     remote_be_at(remote, 0);
     *ret = (struct lost_files){.client = client};
+    await_torn_search(remote);
+    ret->torn =
+        submit_and_wait(remote, remote_face(remote), get_of(slice_str(KEY_TORN_FILES))).value;
+    lost_parts_sort(&ret->torn);
     ret->parts =
         submit_and_wait(remote, remote_face(remote), get_of(slice_str(KEY_LOST_PARTS))).value;
     ret->files =
@@ -87,6 +107,7 @@ void lost_files_free(struct lost_files *lost)
 {
     buf_free(&lost->parts);
     buf_free(&lost->files);
+    buf_free(&lost->torn);
 }
 
 bool lost_files_have_all(const struct lost_files *lost)
@@ -116,6 +137,21 @@ static bool has_listed_record(const struct lost_files *lost, const struct toysto
     file_record_key(&record, file);
     return is_listed_part(lost, file_key_slice(&record)) ||
            is_of_listed_file(lost, file_key_slice(&record));
+}
+
+bool lost_files_have_torn(const struct lost_files *lost, struct store_io *io,
+                          const struct toystore_op *file)
+{
+    struct op_id id = op_from_public(*file);
+    struct file_key key;
+    if (!lost_parts_have(buf_slice(&lost->torn), torn_id(&id)))
+        return false;
+    file_record_key(&key, file);
+    struct answer record =
+        submit_and_wait(io->remote, *vfs_face(io->vfs), get_of(file_key_slice(&key)));
+    buf_free(&record.value);
+    return (record.flags & FLAG_UNSYNCED) != 0 ||
+           (record.status == TOYSTORE_NOT_FOUND && remote_is_past(io->remote));
 }
 
 static bool may_be_loss(const struct reply *failed)
@@ -157,7 +193,9 @@ bool lost_files_have_data(const struct lost_files *lost, struct store_io *io, st
 {
     struct chunk_search search = {.lost = lost, .is_listed_file = -1};
     bool is_lost = false;
-    if (lost_files_are_none(lost) || file == NULL)
+    if (file != NULL && lost_files_have_torn(lost, io, vfs_file_id(file)))
+        return true;
+    if (lost->parts.size + lost->files.size == 0 || file == NULL)
         return false;
     struct reply failed = {0};
     file_each_chunk(io, file, &failed, note_chunk, &search);
@@ -203,7 +241,8 @@ bool lost_files_have_name(const struct lost_files *lost, struct store_io *io,
         submit_and_wait(io->remote, *vfs_face(vfs_of(directory)), get_of(buf_slice(&key)));
     bool is_lost = entry.status == TOYSTORE_IO && is_listed_part(lost, buf_slice(&key));
     if (entry.status == TOYSTORE_OK)
-        is_lost = has_listed_record(lost, &entry.file);
+        is_lost =
+            has_listed_record(lost, &entry.file) || lost_files_have_torn(lost, io, &entry.file);
     buf_free(&entry.value);
     buf_free(&key);
     if (is_lost)

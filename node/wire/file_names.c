@@ -222,3 +222,12 @@ void file_names_encode(struct buf *out, struct slice record, const struct file_n
         (uint8_t)((bytes[FLAGS_AT] & FILE_FLAG_TAIL) | file_names_flags(names->count, sure_count));
     store_le(bytes + NAME_COUNT_AT, names->count, 2);
 }
+
+void file_names_encode_empty(struct buf *out, struct slice key)
+{
+    enum { HEAD_SIZE = 36 };
+    const uint8_t head[HEAD_SIZE] = {FILE_RECORD_FORMAT};
+    struct file_name name = {.key = key, .links = 1, .sure = true};
+    file_names_encode(out, slice_of(head, sizeof head),
+                      &(struct file_names){.items = &name, .count = 1});
+}

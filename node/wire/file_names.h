@@ -80,5 +80,7 @@ bool file_names_reconcile(struct file_names *names, struct slice gone, bool quie
 unsigned file_names_flags(size_t count, size_t sure_count);
 /* Encodes `record` with its names replaced by `names`, the sure ones first. */
 void file_names_encode(struct buf *out, struct slice record, const struct file_names *names);
+/* Encodes the record of an empty file that has the one name `key`. */
+void file_names_encode_empty(struct buf *out, struct slice key);
 
 #endif

@@ -53,7 +53,7 @@ foreach name : [
 endforeach
 # With the file layer on top.
 foreach name : ['bury', 'check_garbage', 'check_passes', 'fork_tree', 'interrupted_calls', 'losses', 'parent',
-                'parent_retry', 'removal_faults', 'rename_races', 'renamed', 'round_trips', 'sum', 'quota']
+                'parent_retry', 'removal_faults', 'rename_races', 'renamed', 'round_trips', 'sum', 'torn', 'quota']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {name: program}

@@ -9,6 +9,7 @@
 #include "fs/core/store/xattr_list.h"
 
 #include "base/hash.h"
+#include "rules/torn.h"
 
 #include <stdlib.h>
 
@@ -43,6 +44,12 @@ static void install_version(struct loading *loading)
     if (!content->publication &&
         content->base.image.attributes.mtime_ns != loading->next.image.attributes.mtime_ns)
         changes_restamp(&content->log, content->log.count, fs_wall_ns(content->fs));
+    /* No fsync of the torn version may succeed in the empty one (PROTOCOL 18). */
+    if ((content->base.image.attributes.flags & FLAG_UNSYNCED) &&
+        (loading->next.image.attributes.flags & FLAG_EMPTIED)) {
+        content->failures++;
+        content->failure = -EIO;
+    }
     published_free(&content->base);
     content->base = loading->next;
     if (loading->key != hash64(content->key)) /* the version was read under another name */

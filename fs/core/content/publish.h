@@ -19,7 +19,8 @@ typedef void publish_step_fn(struct publication *publication);
  *   PAGES        merges extents into the pages, if the record has many
  *   COMPACT      rewrites sparse chunks and fragmented ranges, if there are too many
  *   GARBAGE      lists the chunks and pages that only the replaced version uses
- *   SYNC_DATA    makes the new chunks durable, if the record replaces another or has many
+ *   SYNC_DATA    makes the new chunks durable, if the record replaces another, has many, or is
+ *                for an fsync
  *   RECORD       puts the file record
  *   RENEW        puts the file's entries again, if a conditional delete has sealed the record
  *   RIVAL        reads the record that was there instead of the expected one
@@ -215,6 +216,8 @@ void publish_undo_pages(struct publication *publication);
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
 /* content/publish_firm.c */
 publish_step_fn publish_sync_data, publish_sync_record;
+/* Returns true if the target's record gets FLAG_UNSYNCED (rules/torn.h). */
+bool publish_is_unsynced(const struct publication *publication);
 /* Returns true if the target's record is to say whether all its chunks and pages are durable. */
 bool publish_notes_durability(const struct publication *publication);
 /* content/publish_record.c */

@@ -10,9 +10,14 @@
  * look each one up. That passes from version to version, and is established once where it is
  * missing.
  *
+ * The first version of a new file is put without a sync, and has FLAG_UNSYNCED (rules/torn.h). An
+ * fsync or the next change of its contents syncs its chunks, and removes the flag.
+ *
  * This file also finds the outcome of a durable put whose sync has failed. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/content/publish.h"
+#include "rules/content_version.h"
+#include "rules/torn.h"
 
 /* With fewer chunks, looking them up costs about as much as a small write. */
 enum { UNNOTED_CHUNKS_MAX = 16 };
@@ -24,6 +29,31 @@ bool publish_notes_durability(const struct publication *publication)
         return map->usage.height > 0;
     return fs_allows(publication->fs, PROTOCOL_PAGE_TREES) &&
            publication->chunks.count > UNNOTED_CHUNKS_MAX;
+}
+
+static bool replaces_inline_data(const struct content *content)
+{
+    return content->base.born &&
+           (content->origin == ORIGIN_STORED || content->base.image.attributes.size > 0);
+}
+
+static bool is_base_unsynced(const struct content *content)
+{
+    return content->base.reference && (content->base.image.attributes.flags & FLAG_UNSYNCED) != 0;
+}
+
+bool publish_is_unsynced(const struct publication *publication)
+{
+    const struct content *content = publication->content;
+    const struct published *base = &content->base;
+    if (content->held || extent_map_is_durable(&publication->target.extents))
+        return false;
+    if (is_base_unsynced(content))
+        return !publish_options_of(content).durable &&
+               content_version_of(&publication->target.attributes) ==
+                   content_version_of(&base->image.attributes);
+    return !base->reference && op_none(&base->record_op) && !replaces_inline_data(content) &&
+           fs_allows(publication->fs, PROTOCOL_TORN_FILES);
 }
 
 static void unsynced_looked(void *arg, const struct toystore_result *result)
@@ -124,13 +154,17 @@ static void new_data_on_synced(void *arg, int error)
 void publish_sync_data(struct publication *publication)
 {
     const struct segments *chunks = &publication->chunks, *pages = &publication->changes.pages;
-    if (!publication->content->base.reference && !syncs_all(publication)) {
+    const struct content *content = publication->content;
+    bool is_for_fsync = publish_options_of(content).durable;
+    if (!content->base.reference && !syncs_all(publication) && !is_for_fsync) {
         publish_next(publication, PUBLISH_RECORD);
         return;
     }
     struct firm *firm = firm_new(publication->fs);
+    bool drops_flag = is_base_unsynced(content) && !publish_is_unsynced(publication);
     for (size_t i = 0; i < chunks->count; i++)
-        if (!chunks->items[i]->synced && !publish_names(publication, chunks->items[i]))
+        if (!chunks->items[i]->synced &&
+            (drops_flag || !publish_names(publication, chunks->items[i])))
             firm_segment(firm, chunks->items[i]);
     for (size_t i = 0; i < pages->count; i++)
         if (!pages->items[i]->synced)
@@ -145,7 +179,7 @@ void publish_sync_record(struct publication *publication)
 {
     const struct content *content = publication->content;
     const struct published *base = &content->base;
-    if (!base->born || (content->origin != ORIGIN_STORED && base->image.attributes.size == 0)) {
+    if (!replaces_inline_data(content)) {
         publish_next(publication, PUBLISH_REFERENCE);
         return;
     }

@@ -17,6 +17,7 @@
 #include "fs/core/entries/look.h"
 #include "fs/core/store/leftovers.h"
 
+#include "rules/torn.h"
 #include "wire/file_names.h"
 
 #include <stdlib.h>
@@ -378,7 +379,10 @@ void publish_record(struct publication *publication)
         publish_next(publication, PUBLISH_RENEW);
         return;
     }
-    publication->target.attributes.flags &= ~(uint32_t)FLAG_CLOSING;
+    publication->target.attributes.flags &=
+        ~(uint32_t)(FLAG_CLOSING | FLAG_UNSYNCED | FLAG_EMPTIED);
+    if (publish_is_unsynced(publication))
+        publication->target.attributes.flags |= FLAG_UNSYNCED;
     publication->made_from = made_from(base);
     struct buf value = {0};
     encode_target(publication, &value);

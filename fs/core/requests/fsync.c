@@ -7,6 +7,7 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/store/delegation.h"
+#include "rules/torn.h"
 
 #include <stdlib.h>
 
@@ -67,11 +68,27 @@ static void add_bucket(struct firm *firm, const struct content *content)
             firm_record(firm, &bucket, (struct toystore_op){0});
 }
 
-/* Ends the fsync. An error is ignored if the file was deleted meanwhile. */
-static void all_synced(void *arg, int error)
+/* Ends the fsync. An error is ignored if the file was deleted meanwhile, or is in a snapshot. */
+static void sync_on_noted(void *arg, int error)
 {
     const struct syncing *syncing = arg;
-    sync_end(arg, content_is_unlinked(syncing->content) ? 0 : error);
+    sync_end(arg, content_is_unlinked(syncing->content) || error == -EROFS ? 0 : error);
+}
+
+/* An fsync must not succeed while the file record says that none has. A durable publication removes
+ * that flag; its change sets nothing. */
+static void all_synced(void *arg, int error)
+{
+    struct content *content = ((struct syncing *)arg)->content;
+    if (error < 0 || !content->base.reference ||
+        (content->base.image.attributes.flags & FLAG_UNSYNCED) == 0) {
+        sync_on_noted(arg, error);
+        return;
+    }
+    content_change(content, (struct change){.type = CHANGE_SET,
+                                            .awaited = true,
+                                            .time_ns = content->view.attributes.ctime_ns});
+    content_publish_with(content, (struct publish_options){.durable = true}, sync_on_noted, arg);
 }
 
 static void sync_all(struct syncing *syncing)

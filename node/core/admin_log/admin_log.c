@@ -9,6 +9,7 @@
 #include "core/ask/ask_priv.h"
 #include "core/members/protocol.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { GATHER_MS = 1, AGAIN_MS = 10, RETRY_MS = 500, WAIT_MAX_MS = 10000 };
@@ -314,4 +315,23 @@ void admin_log_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     RPC_REPLY(core, &request->origin, log_reply, {.status = status});
+}
+
+void admin_log_on_torn(struct core *core, uint64_t id, char *const *paths, size_t count)
+{
+    char text[ADMIN_TEXT_MAX + 1];
+    struct buf whole = {0};
+    snprintf(text, sizeof text, "emptied %zu new file%s that a power cut had torn before any fsync",
+             count, count == 1 ? "" : "s");
+    buf_append(&whole, text, strlen(text));
+    for (size_t i = 0; i < count; i++) {
+        buf_append(&whole, i == 0 ? ": " : ", ", 2);
+        buf_append(&whole, paths[i], strlen(paths[i]));
+    }
+    admin_text_shorten(buf_slice(&whole), text);
+    admin_log_add(core, (struct admin_entry){.id = id,
+                                             .topic = slice_str("torn"),
+                                             .text = slice_str(text),
+                                             .node = slice_str(core->self.name)});
+    buf_free(&whole);
 }

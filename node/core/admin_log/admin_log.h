@@ -30,5 +30,8 @@ enum expiry_cause { EXPIRY_FOR_SPACE, EXPIRY_FOR_LIMIT, EXPIRY_CAUSES };
 /* Records that `count` snapshots, which may be 0, were expired early. Expiries that follow each
  * other closely share one entry. */
 void admin_log_on_expiry(struct core *core, enum expiry_cause cause, uint64_t count);
+/* Records that a power cut has torn the new files with these paths. Entries with the same `id` are
+ * one. */
+void admin_log_on_torn(struct core *core, uint64_t id, char *const *paths, size_t count);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "core/ask/ask_priv.h"
 #include "core/losses/acknowledged.h"
+#include "core/losses/torn_list.h"
 #include "core/members/members.h"
 #include "core/outbox/outbox.h"
 #include "core/view/view.h"
@@ -43,6 +44,7 @@ struct losses {
     struct pool reads;
 
     struct acknowledged *acknowledged;
+    struct torn_list torn;
 };
 
 void losses_free(struct losses *losses)
@@ -52,7 +54,13 @@ void losses_free(struct losses *losses)
     loss_list_clear(&losses->recorded);
     pool_free(&losses->reads);
     acknowledged_free(losses->acknowledged);
+    buf_free(&losses->torn.sorted);
     free(losses);
+}
+
+struct torn_list *losses_torn(const struct core *core)
+{
+    return &core->losses->torn;
 }
 
 const struct loss_list *losses_pending(const struct core *core)

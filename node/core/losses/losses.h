@@ -55,6 +55,7 @@ const struct loss_list *losses_pending(const struct core *core);
 /* Returns the record as it was last read, or NULL if no read has succeeded yet. */
 const struct loss_list *losses_recorded(const struct core *core);
 struct acknowledged *losses_acknowledged(const struct core *core); /* for acknowledged.c */
+struct torn_list *losses_torn(const struct core *core);            /* see torn_list.h */
 /* Returns true if enough replicas of the record are alive for a delivery. */
 bool losses_have_quorum(const struct core *core);
 /* Returns the number of paths that the mount of this process has lost. */

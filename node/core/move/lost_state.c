@@ -2,6 +2,7 @@
  * them: at a start, from a peer, or in a corrupt record (PROTOCOL 7). move_recover.c brings them
  * back. Where no replica can have the lost writes, the node records a loss. */
 #include "core/losses/losses.h"
+#include "core/losses/torn_list.h"
 #include "core/members/identity.h"
 #include "core/move/move_priv.h"
 #include "core/replica/replica.h"
@@ -27,6 +28,8 @@ bool move_awaits_layout(const struct core *core, uint32_t partition)
 bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch)
 {
     bool recovers = false;
+    if (loss == STATE_LOST_UNSYNCED)
+        power_cut_note(core, batch);
     for (uint32_t i = 0; i < view_partition_count(core); i++) {
         struct partition *partition = view_partition(core, i);
         bool owns = view_owner(core, i, core->id);

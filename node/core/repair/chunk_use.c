@@ -1,8 +1,10 @@
 /* chunk_use: see chunk_use.h. Extents of the record may override those of its pages. A chunk in an
- * overridden extent still counts as used, as it does for the sweep. */
+ * overridden extent still counts as used, as it does for the sweep. A torn version (rules/torn.h)
+ * uses nothing. */
 #include "core/repair/chunk_use.h"
 
 #include "core/ask/ask_priv.h"
+#include "core/losses/torn_list.h"
 #include "rules/key.h"
 #include "wire/file_names.h"
 #include "wire/page_cursor.h"
@@ -11,7 +13,8 @@
 
 enum {
     EXAMINED_MAX = 1 << 16, /* leaves that a search remembers */
-    RESTARTS_MAX = 8        /* with a newer record, after a writer has freed a page */
+    TORN_POLL_MS = 200,
+    RESTARTS_MAX = 8 /* with a newer record, after a writer has freed a page */
 };
 
 struct chunk_use {
@@ -24,6 +27,9 @@ struct chunk_use {
     struct op_id file;
     uint64_t at_us; /* the snapshot that is being read; UINT64_MAX: the present */
     bool exists_now;
+    bool has_torn_list; /* it has been read during this search */
+    bool is_unsynced;   /* a version of that time has FLAG_UNSYNCED */
+    struct timer pause; /* while a search for torn files advances */
 
     struct blob **unread; /* the siblings of that time that are still to be examined */
     size_t unread_count;
@@ -113,9 +119,30 @@ static void reread_next(struct core *core, struct chunk_use *use)
     ask(core, &fetch, NULL, reread_on_fetched, use->search);
 }
 
+static void torn_list_on_read(struct core *core, uint64_t search,
+                              const struct toystore_result *result);
+
+static void pause_on_timer(struct core *core, struct timer *timer)
+{
+    struct chunk_use *use = container_of(timer, struct chunk_use, pause);
+    if (torn_search_is_busy(core) && !core->stopping) {
+        timer_set_after_ms(core, timer, TORN_POLL_MS, pause_on_timer);
+        return;
+    }
+    search_clear(use);
+    blob_unref(&use->record);
+    use->cursor = (struct page_cursor){0};
+    torn_list_get(core, torn_list_on_read, use->search);
+}
+
+/* A file that may yet turn out to be torn must not be reported as lost meanwhile. */
 static void search_end_used(struct core *core, struct chunk_use *use)
 {
-    if (use->at_us != UINT64_MAX)
+    if (use->is_unsynced && torn_search_is_busy(core) && !core->stopping)
+        timer_set_after_ms(core, &use->pause, TORN_POLL_MS, pause_on_timer);
+    else if (use->is_unsynced && torn_search_is_due(core))
+        search_end(core, use, USER_UNKNOWN);
+    else if (use->at_us != UINT64_MAX)
         search_end(core, use, USER_SNAPSHOT);
     else if (use->reread == REREAD_IF_USED)
         reread_next(core, use);
@@ -272,6 +299,19 @@ static void examine_next(struct core *core, struct chunk_use *use)
     search_end_used(core, use);
 }
 
+/* Begins the search again. */
+static void torn_list_on_read(struct core *core, uint64_t search,
+                              const struct toystore_result *result)
+{
+    struct chunk_use *use = &core->chunk_uses[search];
+    use->has_torn_list = true;
+    use->at_us = UINT64_MAX;
+    if (torn_list_take(core, result))
+        read_present(core, use);
+    else
+        search_end(core, use, USER_UNKNOWN);
+}
+
 static void record_on_read(struct core *core, uint64_t search, const struct toystore_result *result)
 {
     struct chunk_use *use = &core->chunk_uses[search];
@@ -284,12 +324,18 @@ static void record_on_read(struct core *core, uint64_t search, const struct toys
         return;
     }
     unread_clear(use);
+    use->is_unsynced = exists && (result->versions[0].attributes.flags & FLAG_UNSYNCED) != 0;
+    if (use->is_unsynced && !use->has_torn_list) {
+        torn_list_get(core, torn_list_on_read, search);
+        return;
+    }
     if (use->at_us == UINT64_MAX)
         use->exists_now = exists;
     if (exists)
         use->unread = (struct blob **)base_alloc(result->version_count * sizeof(struct blob *));
     for (size_t i = exists ? result->version_count : 0; i-- > 0;)
-        if (result->versions[i].kind != TOYSTORE_TOMBSTONE)
+        if (result->versions[i].kind != TOYSTORE_TOMBSTONE &&
+            !torn_list_has(core, &use->file, &result->versions[i].attributes))
             use->unread[use->unread_count++] = blob_copy(slice_public(result->versions[i].value));
     examine_next(core, use);
 }

@@ -15,6 +15,7 @@
 #include "core/check/reported_files.h"
 #include "core/losses/acknowledged.h"
 #include "core/losses/losses.h"
+#include "core/losses/torn_list.h"
 #include "core/repair/body_status.h"
 #include "core/repair/chunk_use.h"
 #include "core/repair/filler.h"
@@ -22,6 +23,7 @@
 #include "core/report/lost_upkeep.h"
 #include "core/report/paths.h"
 #include "core/report/report.h"
+#include "core/report/torn_search.h"
 #include "core/view/view.h"
 #include "rules/admin_list.h"
 #include "rules/delegation.h"
@@ -48,6 +50,7 @@ struct lost_data {
     uint64_t files;     /* reported since the start */
     uint64_t retry_us;  /* no round begins earlier */
     struct lost_upkeep upkeep;
+    struct torn_search *torn;
     bool has_unexamined; /* findings wait for a read of the acknowledged parts */
 
     /* The running round. */
@@ -66,7 +69,14 @@ struct lost_data {
 
 struct lost_data *lost_data_new(void)
 {
-    return base_alloc(sizeof(struct lost_data));
+    struct lost_data *lost = base_alloc(sizeof *lost);
+    lost->torn = torn_search_new();
+    return lost;
+}
+
+struct torn_search *lost_data_torn_search(const struct core *core)
+{
+    return core->reports->lost->torn;
 }
 
 static void set_clear(struct map *set)
@@ -98,6 +108,7 @@ void lost_data_free(struct lost_data *lost)
     map_free(&lost->unused);
     map_free(&lost->dropped);
     lost_upkeep_clear(&lost->upkeep);
+    torn_search_free(lost->torn);
     free(lost);
 }
 
@@ -105,8 +116,10 @@ void lost_data_report(const struct core *core, struct status_report *status)
 {
     const struct lost_data *lost = core->reports->lost;
     status->lost_files_found = known_u64(lost->files);
-    status->lost_files_checking =
-        known_bool(lost->is_running || lost->has_unexamined || lost->dropped.count > 0);
+    status->lost_files_checking = known_bool(lost->is_running || lost->has_unexamined ||
+                                             lost->dropped.count > 0 || torn_search_is_busy(core));
+    if (torn_search_is_busy(core))
+        status->torn_files_checking = known_bool(true);
     if (lost_upkeep_is_waiting(core, &lost->upkeep) || lost_sharing_is_waiting(core) ||
         (acknowledged_list(core).size > 0 && body_status_report(core)->missing > 0 &&
          filler_status(core).is_outdated))
@@ -302,7 +315,7 @@ static bool holds_data(struct slice key)
            !key_has_prefix(key, KEY_LAYOUTS) && !slice_equal(key, slice_str(KEY_LOSSES)) &&
            !slice_equal(key, slice_str(KEY_ADMIN_LOG)) &&
            !slice_equal(key, slice_str(KEY_LOST_PARTS)) && !key_has_prefix(key, KEY_QUOTA_USE) &&
-           !key_has_prefix(key, KEY_RECLAIM);
+           !key_has_prefix(key, KEY_RECLAIM) && !slice_equal(key, slice_str(KEY_TORN_FILES));
 }
 
 static void examine_next(struct core *core)
@@ -468,6 +481,7 @@ static void expire_unused(struct core *core)
 void lost_data_update(struct core *core)
 {
     struct lost_data *lost = core->reports->lost;
+    torn_search_start(core);
     if (lost->is_running || !core->ready || core->stopping || core->now_us < lost->retry_us ||
         view_newest(core) == NULL)
         return;

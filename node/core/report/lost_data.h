@@ -10,6 +10,7 @@
 
 struct lost_data *lost_data_new(void);
 void lost_data_free(struct lost_data *lost);
+struct torn_search *lost_data_torn_search(const struct core *core); /* for torn_search.c */
 /* Restores, from the value of META_LOST_DATA, which findings have been reported. */
 void lost_data_restore(struct core *core, struct slice value);
 /* Restores one finding from its key, which begins with META_DROPPED. */

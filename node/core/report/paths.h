@@ -4,7 +4,14 @@
 
 #include "core/report/report.h"
 
-enum paths_user { PATHS_OF_CORRUPT, PATHS_OF_LOST, PATHS_OF_GAPS, PATHS_OF_DISPLACED, PATHS_USERS };
+enum paths_user {
+    PATHS_OF_CORRUPT,
+    PATHS_OF_LOST,
+    PATHS_OF_TORN,
+    PATHS_OF_GAPS,
+    PATHS_OF_DISPLACED,
+    PATHS_USERS
+};
 
 struct paths *path_searches_new(void);
 void path_searches_free(struct paths *paths);

@@ -7,7 +7,7 @@
 #include "wire/messages.h"
 
 /* The stored clock is this far ahead, so that it is written once a second at most. */
-enum { STORED_AHEAD_US = 1000000 };
+enum { STORED_AHEAD_US = 1000000, STORED_BEHIND_US = 20000000 };
 
 uint64_t snapshot_clock_now_us(const struct core *core)
 {
@@ -96,6 +96,11 @@ void snapshot_clock_note_write(struct core *core, struct slice key)
 {
     if (snapshot_covers_key(key) || key_is_immutable(key))
         core->snapshot_clock.written_us = core->now_us;
+    /* The stored clock dates a power cut (losses/torn_list.h), also while snapshots are off. */
+    if (key_is_immutable(key) &&
+        snapshot_clock_now_us(core) > core->snapshot_clock.marks.clock_us + STORED_BEHIND_US)
+        snapshot_clock_observe(core,
+                               (struct snapshot_marks){.clock_us = snapshot_clock_now_us(core)});
 }
 
 struct old_version_rules snapshot_rules(const struct core *core, struct slice key)

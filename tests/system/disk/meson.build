@@ -31,6 +31,8 @@ disk_tests = [
   'several_disks',
   'slow_disk',
   'stalled_drain',
+  'torn_file',
+  'torn_file_alone',
   'trouble_damage',
   'trouble_disk',
   'uncached_reads',

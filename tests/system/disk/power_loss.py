@@ -1,7 +1,9 @@
 """power_loss.py SEED DIRECTORY...: what a power loss leaves of data directories whose nodes ran with
 faults.c and FAULTS_POWER, and were killed: of each file what was synced, and by chance some of what
 came after it, torn, with a piece of garbage at its end. A file that was never synced may be gone.
-FAULTS_NOTES must be set as it was for the nodes."""
+FAULTS_NOTES must be set as it was for the nodes.
+
+With the SEED "packs", the packs lose all that was not synced, and the other files nothing."""
 import os
 import random
 import sys
@@ -33,12 +35,23 @@ def lose(path, chance):
     return 1
 
 
+def lose_bodies(path):
+    if '/packs/' not in path:
+        return 0
+    try:
+        os.truncate(path, min(synced_size(path), os.path.getsize(path)))
+    except OSError:
+        os.unlink(path)
+    return 1
+
+
 def main():
     chance, lost = random.Random(sys.argv[1]), 0
     for directory in sys.argv[2:]:
         for root, _, names in os.walk(directory):
             for name in sorted(names):
-                lost += lose(os.path.join(root, name), chance)
+                path = os.path.join(root, name)
+                lost += lose_bodies(path) if sys.argv[1] == 'packs' else lose(path, chance)
     print('%d files lost something' % lost)
 
 

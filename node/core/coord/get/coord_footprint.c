@@ -40,6 +40,7 @@ static void answer_with_size(struct core *core, struct quorum_call *call, const 
     struct toystore_version version = {
         .kind = TOYSTORE_INTERNAL,
         .attributes.size = size * copies,
+        .time_us = head->reg.version.time_us,
         .value = slice_to_public(chunk->origin.size > 0 ? chunk->origin : call->key)};
     answer(core, call, (struct toystore_result){.versions = &version, .version_count = 1});
 }

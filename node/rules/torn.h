@@ -1,0 +1,28 @@
+/* torn: what marks a new file that a power cut has torn before any fsync (PROTOCOL 18). Pure.
+ *
+ * A version of a file record is *torn* if it has FLAG_UNSYNCED and KEY_TORN_FILES lists its file.
+ * So is the missing record of such a file.
+ * The list has the format of rules/lost_parts.h, but is in the order of the additions. */
+#ifndef TOYSTORE_RULES_TORN_H
+#define TOYSTORE_RULES_TORN_H
+
+#include "rules/key.h"
+#include "rules/lost_parts.h"
+
+#define KEY_TORN_FILES ".toystore/config/torn-files"
+
+/* In the attributes of a file record: it has the file's first contents, which were published
+ * without a sync, and for which no fsync has succeeded. A record without the flag may have been
+ * fsynced, and never gets it later. */
+#define FLAG_UNSYNCED (1U << 28)
+/* Likewise: a node has emptied the torn file, and no publication has followed. */
+#define FLAG_EMPTIED (1U << 29)
+
+/* Returns the id under which KEY_TORN_FILES lists a file. */
+static inline uint64_t torn_id(const struct op_id *file)
+{
+    char text[PART_KEY_SIZE_MAX];
+    return lost_part_id(slice_public(key_part(text, KEY_FILES, file, NULL)));
+}
+
+#endif
