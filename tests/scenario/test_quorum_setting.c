@@ -148,6 +148,22 @@ static void members_that_were_away_learn_it(void **state)
     expect_everywhere(NODES + 1, true);
 }
 
+static void raise_revision(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)event;
+    quorum_setting_raise(core, resume.handle);
+}
+
+static void gossip_spreads_what_only_a_mount_knows(void **state)
+{
+    (void)state;
+    unsigned mount = cluster_join_client();
+    cluster_run_ms(SPREAD_MS);
+    cluster_resume(mount, resume_to(raise_revision, 1, 0));
+    cluster_run_ms(SPREAD_MS);
+    expect_everywhere(NODES + 1, true);
+}
+
 static void a_rolled_back_node_does_not_bring_an_old_value_back(void **state)
 {
     (void)state;
@@ -256,6 +272,7 @@ int main(void)
         FIVE_NODES(a_power_cut_right_after_the_change_keeps_it),
         FIVE_NODES(a_new_member_knows_it_before_its_first_request),
         FIVE_NODES(members_that_were_away_learn_it),
+        FIVE_NODES(gossip_spreads_what_only_a_mount_knows),
         FIVE_NODES(a_rolled_back_node_does_not_bring_an_old_value_back),
         FIVE_NODES(a_minority_changes_nothing),
         FIVE_NODES(the_later_change_wins_whatever_the_clocks_say),
