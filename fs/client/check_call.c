@@ -16,9 +16,9 @@ struct call {
     struct remote *remote;
     bool owns_remote;
     struct check_report *report;
-    struct check_progress_reply reply; /* its slices are valid only in the callback */
-    bool is_resumable;                 /* the node accepts polls on another connection */
-    struct stall age;                  /* of the call */
+    struct check_progress_reply reply;   /* its slices are valid only in the callback */
+    bool is_resumable;                   /* the node accepts polls on another connection */
+    struct stall age;                    /* of the call */
     struct continue_check_request start; /* once it has been answered, with the first id */
     bool has_checkpoints;                /* the node continues a check that it has lost */
     uint64_t continued_s;                /* see check_continued_reply */

@@ -6,6 +6,7 @@
 #include "core/members/members_priv.h"
 #include "core/members/progress.h"
 #include "core/retire/retire.h"
+#include "core/retire/retire_priv.h"
 #include "core/swim/known_clients.h"
 #include "core/view/lineage.h"
 #include "rules/key.h"
@@ -55,6 +56,16 @@ static void put_sweep(struct prng *prng, struct buf *out)
     pack_bool(out, false);
     pack_array(out, 1);
     wire_put_OPID(out, (struct op_id){.sequence = prng_next(prng)});
+    pack_bool(out, true); /* the repair */
+    for (unsigned times = 0; times < 3; times++)
+        pack_u64(out, prng_next(prng));
+    pack_bool(out, false);
+    wire_put_OPID(out, (struct op_id){0});
+    for (unsigned reason = 0; reason < KEPT_REASONS; reason++)
+        pack_u64(out, reason);
+    pack_bool(out, false);
+    pack_array(out, 0);
+    pack_bytes(out, slice_str(KEY_PAGES "7"));
 }
 
 void fuzz_example(struct prng *prng, struct buf *out)

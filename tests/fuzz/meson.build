@@ -16,6 +16,7 @@ fuzz_targets = {
   'history_settings': [rules_lib],
   'http_fields': [http_text_lib],
   'http_headers': [http_text_lib],
+  'image': [base_lib],
   'layout': [rules_lib],
   'leftovers': [fs_lib, wire_lib],
   'listing_row': [rules_lib],

@@ -413,12 +413,11 @@ void check_continue(struct core *core, struct check *check)
     timer_cancel(core, &check->timer);
     if (check->job.is_running)
         return;
-    if (state == RUN_LOSSES || state == RUN_STORE)
+    if (state == RUN_LOSSES || state == RUN_STORE ||
+        (!has_failed && (state == RUN_LOAD || state == RUN_DISCARD)))
         run_move(core, check, state + 1);
     else if (!has_failed && state == RUN_NEW)
         begin_first_step(core, check);
-    else if (!has_failed && (state == RUN_LOAD || state == RUN_DISCARD))
-        run_move(core, check, state + 1);
     else if (!has_failed && state == RUN_PAUSE)
         run_move(core, check, check->checkpoint.file == FILE_FOREIGN ? RUN_DAMAGE : RUN_WRITERS);
     else if (!has_failed && state == RUN_NAMES && check_names_continue(core, check))

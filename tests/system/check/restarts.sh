@@ -3,7 +3,6 @@
 # joined by the next command.
 # shellcheck source=tests/system/check/common.sh
 . "$(dirname "$0")/common.sh"
-declare -A pid_of
 
 count=20000
 options=(--partitions 16 --handoff-interval 20)
