@@ -3,9 +3,11 @@
 
 #include "client/results.h"
 #include "fs/core/store/report_decode.h"
+#include "wire/session_day.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 struct method_call {
     struct remote *remote;
@@ -202,6 +204,8 @@ static void hello_on_reply(struct pending *pending, const struct frame *frame)
         call->status = (enum toystore_status)reply.status;
         call->text = base_string(reply.message);
         call->remote->protocol = reply.version;
+        if (call->status == TOYSTORE_RETIRED) /* the day of a running node is in no retired range */
+            session_set_day(&call->remote->session, session_day(&reply.session));
         for (size_t i = 0; i < min_size(reply.cluster_id.size, CLUSTER_ID_SIZE); i++)
             snprintf(call->remote->cluster + 2 * i, 3, "%02x", reply.cluster_id.data[i]);
     }
@@ -235,10 +239,16 @@ void remote_refresh_clock(struct remote *remote)
 
 bool remote_say_hello(struct remote *remote)
 {
+    session_set_day(&remote->session, session_day_at((int64_t)time(NULL) * 1000000));
     struct buf params = hello_begin(remote);
     enum toystore_status status;
     char *text;
     bool alive = call_and_wait(remote, METHOD_HELLO, &params, hello_on_reply, &status, &text);
+    if (alive && status == TOYSTORE_RETIRED) {
+        free(text);
+        params = hello_begin(remote);
+        alive = call_and_wait(remote, METHOD_HELLO, &params, hello_on_reply, &status, &text);
+    }
     const char *why = text != NULL && text[0] ? text : toystore_status_meaning(status);
     if (alive && (status == TOYSTORE_MISMATCH || status == TOYSTORE_INVALID))
         alive = remote_turned_away(remote, why);

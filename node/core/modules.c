@@ -131,6 +131,7 @@ static void on_body_wanted(struct core *core, struct slice key)
 static const struct core_hooks hooks = {
     .request = dispatch_request,
     .member = on_member,
+    .covers_session = retire_covers,
     .session_over = on_session_over,
     .gone = on_gone,
     .gone_noted = swim_on_gone,

@@ -7,6 +7,7 @@
  * until nothing is left; then each connection's frames leave in one write, and the loop waits. */
 #include "base/block_cache.h"
 #include "core/admin_log/admin_log.h"
+#include "core/retire/retire.h"
 #include "io/driver_priv.h"
 
 #include <stdarg.h>
@@ -442,6 +443,7 @@ int driver_new(const struct driver_options *options, struct driver **ret_driver,
     driver->options.core.start = driver->ledger.start.pairs;
     driver->options.core.start_count = driver->ledger.start.pair_count;
     driver->core = core_new(&driver->options.core);
+    session_date(driver->core, wall_us());
     admin_log_record_own_changes(driver->core);
     *ret_driver = driver;
     return 0;

@@ -183,7 +183,14 @@ static bool net_keeps_out(const struct core *core, node_id id)
     return false;
 }
 
+static bool net_covers_session(const struct core *core, const struct session *session)
+{
+    (void)core, (void)session;
+    return false;
+}
+
 static const struct core_hooks net_hooks = {.describe_lineage = net_describe_lineage,
+                                            .covers_session = net_covers_session,
                                             .hear_lineage = net_hear_lineage,
                                             .keeps_out = net_keeps_out,
                                             .hear_removed = net_hear_removed,

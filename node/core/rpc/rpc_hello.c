@@ -186,6 +186,10 @@ static enum toystore_status judge_request(const struct core *core,
                  core->config.cluster_name);
     if (*error)
         return TOYSTORE_MISMATCH;
+    if (hello->node == 0 && core->hooks->covers_session(core, &hello->session)) {
+        snprintf(error, error_size, "the caller's clock is more than a week behind; correct it");
+        return TOYSTORE_RETIRED;
+    }
     if (hello->node == 0 || !gone_is(core, hello->node))
         return TOYSTORE_OK;
     snprintf(error, error_size, CORE_GONE_MESSAGE);

@@ -35,6 +35,8 @@ struct core_hooks {
     void (*hear_removed)(struct core *core, const struct rpc_greeting *greeting);
     /* A peer that stays out knows of later writes: see move_record_unmerged_loss(). */
     void (*unmerged)(struct core *core, const char *peer, struct batch *batch);
+    /* Returns true if a retired range of days contains the session. */
+    bool (*covers_session)(const struct core *core, const struct session *session);
     /* A process has ended: nobody goes on under its session. `name`: of its member. */
     void (*session_over)(struct core *core, const struct session *session, const char *name,
                          enum session_end end);

@@ -4,6 +4,7 @@ name      deletes the directory entry, and leaves what it refers to
 unlink    likewise, but notes the removal there, as a mount does before its cleanup
 loss      records a loss whose cause is PATH
 copy      lists an unfinished copy to PATH with the id 00000000000000ab, as its only entry, in the trash list
+range     retires the sessions of today, and of PATH days before and after it
 alias     gives the directory a further name, which is a fourth argument
 record    deletes the file record, and leaves its name
 chunk     deletes a chunk of the file, also from the snapshots
@@ -20,6 +21,7 @@ import os
 import socket
 import struct
 import sys
+import time
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'lib'))
@@ -121,6 +123,10 @@ def main():
         return
     if action == 'gone':
         submit(FETCH, path)
+    if action == 'range':
+        today = int(time.time()) // 86400
+        call(PUT, f'.toystore/sessions/{"f" * 16}{today - int(path):04x}{today + int(path):04x}', value=b'forge')
+        return
     if action == 'loss':
         call(PUT, '.toystore/config/losses', value=pack([1, [[1, 1, 1, 1, path, 'n1', 'forged', '']]]))
         return

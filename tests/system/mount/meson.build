@@ -36,6 +36,7 @@ mount_tests = [
   'races',
   'redirections',
   'retired',
+  'retired_range',
   'root',
   'set_id',
   'sizes',
