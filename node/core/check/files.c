@@ -3,6 +3,7 @@
  * every file in its scope, and later passes only those with a suspect. */
 #include "core/check/check_priv.h"
 
+#include "core/losses/torn_list.h"
 #include "core/retire/in_use.h"
 
 #include <stdlib.h>
@@ -187,14 +188,21 @@ static void check_record(struct core *core, struct check *check, struct arena *a
 {
     struct checked_file *file = &check->file;
     const struct record *record = &scanned->record;
-    view_set wanted = file->named | VIEW_LIVE, found = 0;
+    view_set wanted = file->named | VIEW_LIVE, found = 0, torn = 0, shown_views = 0;
     struct shown_list shown;
     views_show(&check->views, arena, scanned->key, record, &shown);
     file->parts.versions = base_alloc((shown.count + 1) * sizeof *file->parts.versions);
     for (size_t i = 0; i < shown.count; i++) {
         const struct shown *item = &shown.items[i];
+        shown_views |= item->views;
         if (item->how == OLD_VERSION_LOST || (item->views & wanted) == 0)
             continue;
+        if (item->version->attributes.flags & FLAG_UNSYNCED)
+            torn_list_refresh(core); /* for the later passes */
+        if (torn_list_has(core, &file->id, &item->version->attributes)) {
+            torn |= item->views;
+            continue;
+        }
         struct file_version *version = &file->parts.versions[file->parts.version_count++];
         *version = (struct file_version){.op = item->version->op, .views = item->views & wanted};
         if (item->how == OLD_VERSION_COPIED)
@@ -203,8 +211,13 @@ static void check_record(struct core *core, struct check *check, struct arena *a
             version->value = blob_copy(item->version->value);
         found |= version->views;
     }
-    file->parts.unreadable = file->certainly_named & ~found & ~removed_in(check, record);
-    file->may_use_any_chunk = (scanned->copies == 0 && scanned->corrupt > 0) ||
+    const struct toystore_attributes unsynced = {.flags = FLAG_UNSYNCED};
+    if ((file->certainly_named & ~found) != 0)
+        torn_list_refresh(core);
+    if (record->has_register && torn_list_has(core, &file->id, &unsynced))
+        torn |= ~shown_views & ~VIEW_LIVE; /* these had the name without the record */
+    file->parts.unreadable = file->certainly_named & ~found & ~torn & ~removed_in(check, record);
+    file->may_use_any_chunk = torn != 0 || (scanned->copies == 0 && scanned->corrupt > 0) ||
                               version_is_recent(core, &record->reg.version, RECLAIM_US);
     if (found != 0)
         suspect_note_copies(
@@ -221,6 +234,10 @@ static bool read_record(struct core *core, struct check *check)
     struct arena arena = {0};
     struct scanned scanned = {0};
     struct slice key;
+    if (torn_search_is_busy(core)) { /* or a torn file would count as lost */
+        check->not_before_us = core->now_us + CHECK_RETRY_MS * 1000ULL;
+        return check_may_ask(core, check);
+    }
     enum stream_state state = peek_own(core, check, STREAM_OF_RECORDS, &key);
     if (state == STREAM_WAITS)
         return false;

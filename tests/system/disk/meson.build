@@ -33,6 +33,7 @@ disk_tests = [
   'stalled_drain',
   'torn_file',
   'torn_file_alone',
+  'torn_file_waits',
   'trouble_damage',
   'trouble_disk',
   'uncached_reads',
