@@ -2,7 +2,9 @@
  *
  * The nodes keep no sums of physical sizes, so this opens every large file and asks for the size of
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
+#include "base/scratch_map.h"
 #include "cli/cli.h"
+#include "cli/usage.h"
 #include "client/file_extents.h"
 #include "client/stripe.h"
 
@@ -20,14 +22,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ASKING_MAX = 64 };
+enum { ASKING_MAX = 64, WALKS_MAX = 8 };
 
 struct meter {
     struct store_io io;
     unsigned copies;
     struct du_sums sums;
-    struct slice line; /* the subdirectory that has the current file; empty: none */
-    size_t top_size;   /* of the path of the measured directory */
+    struct slice line;          /* the subdirectory that has the current file; empty: none */
+    size_t top_size;            /* of the path of the measured directory */
+    struct scratch_map entered; /* a set: the inode numbers of the directories that were walked */
+    struct buf are_new;         /* by depth: whether the walk is in that one for the first time */
     size_t asking;
     bool answered;
     enum toystore_status failure; /* of a chunk of the current file */
@@ -125,18 +129,30 @@ static void measure_file(struct meter *meter, struct vfs_path at, const char *pa
     reply_clear(&opened);
 }
 
+/* Returns true if no walk has entered the step's directory before. */
+static bool enter_directory(struct meter *meter, const struct walk_step *step)
+{
+    uint64_t inode = step->entry->attr.st_ino;
+    bool is_new = !scratch_map_get(&meter->entered, BYTES_OF(inode), NULL);
+    scratch_map_put(&meter->entered, BYTES_OF(inode), slice_str(""));
+    meter->are_new.size = step->depth;
+    buf_append(&meter->are_new, &is_new, 1);
+    return is_new;
+}
+
 static void measure_step(struct meter *meter, const struct walk_step *step)
 {
     const struct reply *failure = step->failure;
     if (step->depth == 1 && step->event != WALK_LEAVE)
         meter->line = slice_str(step->event == WALK_ENTER ? step->entry->name : "");
-    if (step->depth == 1 && step->event == WALK_ENTER)
+    if (step->event == WALK_ENTER && enter_directory(meter, step) && step->depth == 1)
         du_sums_add_line(&meter->sums, meter->line);
     if (failure != NULL && failure->error != -ENOENT) /* a removed directory is empty */
         note_failure(meter, step->path, failure->why);
     if (failure != NULL && step->depth == 0 && reply_is_outage(failure))
         store_io_give_up(&meter->io); /* nothing at all can be read */
-    if (step->event == WALK_FILE && S_ISREG(step->entry->attr.st_mode))
+    if (step->event == WALK_FILE && S_ISREG(step->entry->attr.st_mode) &&
+        (step->depth == 0 || buf_slice(&meter->are_new).data[step->depth - 1]))
         measure_file(meter, walk_path_of(step), step->path, &step->entry->attr);
 }
 
@@ -150,6 +166,32 @@ static void measure_files(struct meter *meter, struct vfs_node *top)
         measure_step(meter, step);
     walk_end(&walk);
     meter->line = slice_str("");
+}
+
+static void directories_on_counted(void *arg, const struct toystore_result *result)
+{
+    struct sums sums;
+    if (result->status == TOYSTORE_OK && result->version_count > 0 &&
+        sums_decode(slice_public(result->versions[0].value), &sums))
+        *(uint64_t *)arg = sums.directories + 1;
+}
+
+/* A walk misses a directory that moves into the part that it has passed. The nodes' count does not
+ * (PROTOCOL 14), so the walk is repeated until it has entered as many. */
+static void measure_all_files(struct meter *meter, struct vfs_node *top)
+{
+    uint64_t directories = 0;
+    meter->entered.scratch = &meter->sums.scratch;
+    if (!usage_count(meter->io.remote, vfs_node_prefix(top), 0, directories_on_counted,
+                     &directories))
+        meter->io.state = STORE_IO_DISCONNECTED;
+    for (unsigned walks = 0; walks < WALKS_MAX && !has_stopped(meter); walks++) {
+        measure_files(meter, top);
+        if (meter->failures > 0 || meter->entered.count >= directories)
+            break;
+    }
+    scratch_map_free(&meter->entered);
+    buf_free(&meter->are_new);
 }
 
 /* ---- object versions ---- */
@@ -246,7 +288,7 @@ static int measure_tree(struct meter *meter, const struct cli *cli, struct vfs_n
     struct du_sums *sums = &meter->sums;
     char problem[300];
     du_sums_init(sums);
-    measure_files(meter, top);
+    measure_all_files(meter, top);
     if (!has_stopped(meter))
         measure_all_versions(meter, top);
     du_sums_finish(sums);
