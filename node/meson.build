@@ -489,6 +489,8 @@ store_sources = files(
   'io/store/rocks_options.c',
   'io/store/rocks_purge.c',
   'io/store/rocks_reopen.c',
+  'io/store/rocks_space.c',
+  'io/store/scan_bound.c',
   'io/store/store_memory.c',
   'io/store/store_rocksdb.c',
   'io/store/store_rocksdb_open.c',

@@ -91,6 +91,20 @@ bool listing_row_decode(struct slice row, struct slice value, struct listing *re
     return true;
 }
 
+bool listing_row_decode_name(struct slice row, struct listing *ret)
+{
+    uint8_t tag = tag_of_row(row);
+    size_t name_at = tag == TAG_SORTED    ? TAG_AT + 1
+                     : tag == TAG_DELETED ? TAG_AT + TAGGED_SIZE
+                                          : TAG_AT;
+    if (row.size <= name_at)
+        return false;
+    *ret = (struct listing){.name = slice_of(row.data + name_at, row.size - name_at)};
+    for (size_t at = name_at - COOKIE_SIZE; tag != TAG_SORTED && at < name_at; at++)
+        ret->cookie = ret->cookie << 8 | row.data[at];
+    return true;
+}
+
 /* ---- positions ---- */
 
 void listing_position(struct buf *out, struct slice name, bool is_directory)

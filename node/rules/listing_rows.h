@@ -38,6 +38,9 @@ bool listing_main_row(struct buf *out, struct slice row);
  * TOYSTORE_FLAG_MOVING. */
 bool listing_row_decode(struct slice row, struct slice value, struct listing *ret);
 
+/* Decodes only the cookie and the name, of a key that no row need have. */
+bool listing_row_decode_name(struct slice row, struct listing *ret);
+
 void listing_position(struct buf *out, struct slice name, bool is_directory);
 bool listing_position_is_directory(struct slice position);
 /* Appends the file name whose S3 sort key is `position`; the reverse of listing_position(). */

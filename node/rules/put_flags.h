@@ -17,4 +17,8 @@
  * order, so prefetching a page of them would be wasted. */
 #define GET_NO_PREFETCH (1U << 26)
 
+/* With TOYSTORE_LIST: instead of passing any number of deleted names, the node may answer with one
+ * nameless tombstone and `more`. The caller then lists again after its cookie. */
+#define LIST_IN_STEPS (1U << 25)
+
 #endif

@@ -2,6 +2,9 @@
  * durable commit is answered later than what follows it. With --slow-reads, so are some reads. */
 #include "sim/sim.h"
 
+#include "base/hash.h"
+#include "rules/listing_rows.h"
+
 #include <stdlib.h>
 
 static void fsynced(struct sim *sim, struct sim_event *event)
@@ -22,6 +25,19 @@ static void run_load(struct sim *sim, struct sim_node *node, struct action *acti
     node_deliver(sim, node, &event);
 }
 
+/* With slow reads, a bounded scan stops before one row in four, as if among removed rows. Returns
+ * the key at which it stops, or NULL. */
+static struct blob *stop_before(const struct sim *sim, const struct action *action, struct slice row,
+                                struct slice previous)
+{
+    struct listing removed;
+    struct slice key = slice_of(row.data, row.size - 1);
+    if (!sim->slow_reads || !action->may_stop || (hash64(row) + sim->seed) % 4 != 0 ||
+        slice_compare(key, previous) <= 0 || !listing_row_decode_name(key, &removed))
+        return NULL;
+    return blob_copy(key);
+}
+
 static void run_scan(struct sim *sim, struct sim_node *node, struct action *action)
 {
     struct core_event event = {.type = EVENT_SCANNED, .resume = action->resume};
@@ -35,7 +51,10 @@ static void run_scan(struct sim *sim, struct sim_node *node, struct action *acti
         struct slice key = blob_slice(space->pairs[at].key);
         if (end.size != 0 && slice_compare(key, end) >= 0)
             break;
-        if (count == action->limit) {
+        if (count < action->limit)
+            event.bytes = stop_before(sim, action, key,
+                                      count > 0 ? pairs[count - 1].key : blob_slice(action->key));
+        if (count == action->limit || event.bytes != NULL) {
             event.more = true;
             break;
         }

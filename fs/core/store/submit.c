@@ -2,12 +2,14 @@
  * like any other, so that no state machine has two ways to go on.
  *
  * Enters from every request of the file layer; leaves to the store_face. */
+#include "fs/core/chunks/segments.h"
 #include "fs/core/store/delegation.h"
 #include "fs/core/store/leftovers.h"
 #include "fs/core/store/prefetch.h"
 
 #include "base/hash.h"
 #include "base/quote.h"
+#include "rules/put_flags.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,7 +20,7 @@ enum { BUSY_PAUSE_MS = 5, DEAD_MS = 5000, SILENT_MS = 3000 };
 #define MAJORITY_ASK_NS  (500 * 1000000ull)
 #define MAJORITY_HOPE_NS (10 * 1000000000ull)
 
-/* A request under way; a copy of it is made only when the store was too busy to take it. */
+/* A request under way; a copy of it is made only for a listing, or when it has to wait. */
 struct submission {
     struct fs *fs;
     toystore_done_fn *done;
@@ -30,14 +32,34 @@ struct submission {
     int error;
 };
 
+static void try_again(void *arg);
+
+/* Returns true if the result only shows how far a listing has come among deleted names. The listing
+ * then goes on from there, with its full time. */
+static bool continues_listing(struct submission *submission, const struct toystore_result *result)
+{
+    struct fs *fs = submission->fs;
+    if (submission->copy == NULL || submission->copy->type != TOYSTORE_LIST ||
+        result->status != TOYSTORE_OK || result->entry_count != 1 ||
+        result->entries[0].name.size != 0 || !result->more)
+        return false;
+    submission->copy->after = result->entries[0].cookie;
+    submission->until_ns = fs_now_ns(fs) + (uint64_t)fs->config.timeout_ms * 1000000;
+    chunks_note_progress(fs, PROGRESS_OF_LISTINGS);
+    fs->face.after(fs->face.arg, 0, try_again, submission);
+    return true;
+}
+
 static void finish(void *arg, const struct toystore_result *result)
 {
     struct submission *submission = arg;
     struct fs *fs = submission->fs;
+    fs->store.heard_ns = fs_now_ns(fs);
+    if (continues_listing(submission, result))
+        return;
     assert(fs->store.under_way > 0);
     if (--fs->store.under_way == 0)
         waitq_wake(&fs->store.idle, 0);
-    fs->store.heard_ns = fs_now_ns(fs);
     if (submission->mark)
         ++*submission->mark;
     if (submission->mark && result->status == TOYSTORE_OK)
@@ -121,8 +143,6 @@ static int send_to_store(struct submission *submission, const struct toystore_re
     return fs->face.submit(fs->face.arg, &marked, finish, submission);
 }
 
-static void try_again(void *arg);
-
 static void try_later(struct submission *submission, const struct toystore_request *request,
                       int error)
 {
@@ -194,8 +214,13 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
         ++*submission->mark;
         submission->key_hash = hash64(slice_from(request->key));
     }
-    if (prefetch_wait(fs, request, ahead_came, submission)) {
+    if (request->type == TOYSTORE_LIST) {
+        request->attributes.flags |= LIST_IN_STEPS;
         submission->copy = copy_request(request);
+    }
+    if (prefetch_wait(fs, request, ahead_came, submission)) {
+        if (submission->copy == NULL)
+            submission->copy = copy_request(request);
         return;
     }
     int error = send_to_store(submission, request);

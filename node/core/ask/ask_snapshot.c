@@ -324,7 +324,7 @@ static void page_on_listed(struct core *core, uint64_t handle, const struct toys
     past->status = result->status;
     past->more = result->more;
     past->count = past->first_failed = result->entry_count;
-    past->at = 0;
+    past->at = past->count == 1 && result->entries[0].name.size == 0; /* only says where to go on */
     past->entries = arena_alloc(&past->arena, (past->count + 1) * sizeof *past->entries);
     for (size_t i = 0; i < past->count; i++) {
         past->entries[i] = result->entries[i];

@@ -166,6 +166,8 @@ static void done(struct core *core, uint64_t handle, const struct toystore_resul
 {
     struct raw *raw = raw_find(core, handle);
     bool nothing = result->status == TOYSTORE_OK && result->entry_count == 0;
+    if (raw->request.type == TOYSTORE_LIST) /* its deadline has counted from its last progress */
+        raw->deadline_us = max_u64(raw->deadline_us, core->now_us + 1000ULL * GET_DEADLINE_MS);
     if (result->status == TOYSTORE_IS_DIRECTORY && result->version_count > 0 &&
         raw_is_moving(core, raw, &result->versions[0]))
         return;

@@ -118,7 +118,9 @@ static void scan_on_result(struct core *core, const struct core_event *event, st
         while (at < event->pair_count &&
                (order = slice_compare(event->pairs[at].key, buf_slice(&serve->key))) < 0)
             at++;
-        if (at == event->pair_count && event->more)
+        bool is_covered = event->bytes != NULL &&
+                          slice_compare(buf_slice(&serve->key), blob_slice(event->bytes)) <= 0;
+        if (at == event->pair_count && event->more && !is_covered)
             break; /* the file may follow these entries */
         struct listing listing;
         bool exists = at < event->pair_count && order == 0 &&
@@ -140,8 +142,8 @@ static void scan_on_result(struct core *core, const struct core_event *event, st
 static void scan_on_turn(struct core *core, struct pace_step *step)
 {
     const struct stored_serve *serve = container_of(step, struct stored_serve, pacing.step);
-    disk_scan(core, TOYSTORE_LISTING, buf_slice(&serve->key), buf_slice(&serve->end), serve->run,
-              resume_to(scan_on_result, serve->handle, 0));
+    disk_scan_bounded(core, buf_slice(&serve->key), buf_slice(&serve->end), serve->run,
+                      resume_to(scan_on_result, serve->handle, 0));
 }
 
 /* The node may have restarted, or lost a partition, since it was chosen for these files. */

@@ -6,7 +6,7 @@
 #include "core/repair/entropy.h"
 #include "core/view/view.h"
 #include "rules/annex.h"
-#include "rules/listing.h"
+#include "rules/listing_rows.h"
 
 #include <stdlib.h>
 
@@ -186,6 +186,8 @@ static void scan_on_result(struct core *core, const struct core_event *event, st
         add_entry(core, serve, &listing);
         last = listing;
     }
+    if (event->bytes != NULL && !listing_row_decode_name(blob_slice(event->bytes), &last))
+        last = (struct listing){0};
     serve->entries += event->pair_count + 1;
     if (event->status != 0 || (event->more && last.name.size == 0)) {
         serve_end(core, resume.handle, &(struct sum_reply){.status = TOYSTORE_IO});
@@ -210,8 +212,8 @@ static void scan_on_turn(struct core *core, struct pace_step *step)
     const struct sum_serve *serve = container_of(step, struct sum_serve, pacing.step);
     struct buf to = {0};
     key_listing(&to, serve->prefix, UINT64_MAX, slice_of(NULL, 0));
-    disk_scan(core, TOYSTORE_LISTING, buf_slice(&serve->from), buf_slice(&to), SCAN_MAX,
-              resume_to(scan_on_result, serve->handle, 0));
+    disk_scan_bounded(core, buf_slice(&serve->from), buf_slice(&to), SCAN_MAX,
+                      resume_to(scan_on_result, serve->handle, 0));
     buf_free(&to);
 }
 

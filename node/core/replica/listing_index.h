@@ -23,6 +23,7 @@ struct listing_query {
     struct slice name;
     struct slice prefix; /* LISTING_BY_POSITION: of all positions in the page */
     size_t limit;
+    bool may_stop; /* the page may end early, after many removed rows */
 };
 
 struct listing_page {
@@ -30,8 +31,10 @@ struct listing_page {
         status; /* OK, IO, BUSY, or NO_METHOD while the sorted range is incomplete */
     const struct listing *entries;
     size_t count;
-    bool has_more;      /* behind the last entry; never set without one */
-    bool omits_deleted; /* a name that the page lacks may have a tombstone here */
+    bool has_more; /* behind `stop`, or else behind the last entry, which then exists */
+    const struct listing *stop; /* the cookie and name up to which a page that has ended early is
+                                   complete; else NULL */
+    bool omits_deleted;         /* a name that the page lacks may have a tombstone here */
 };
 
 typedef void listing_page_fn(struct core *core, uint64_t handle, const struct listing_page *page);

@@ -3,7 +3,9 @@
  * A page in cookie order takes two scans: the main range, and then the same cookies in the deleted
  * range. A name that is deleted between the two is seen twice. One that is created again between
  * them would be seen by neither, so its write reports it here, and it is listed like a name with
- * siblings, which the coordinator reads with a get. */
+ * siblings, which the coordinator reads with a get.
+ *
+ * A scan may stop early among removed rows. The page then ends there, even if it is empty. */
 #include "core/members/protocol.h"
 #include "core/replica/replica_priv.h"
 #include "rules/key.h"
@@ -21,6 +23,7 @@ struct listing_read {
     bool is_ordered;    /* `entries` are those of one scan */
     bool has_more;
     struct listing last; /* with `has_more`: nothing is known of the names behind it */
+    bool has_stopped;    /* `last` may be no entry */
     bool omits_deleted;
     listing_page_fn *done;
     uint64_t done_handle;
@@ -92,8 +95,14 @@ static bool add_rows(struct core *core, struct listing_read *read, const struct 
         tombstones += entry.kind == TOYSTORE_TOMBSTONE && !entry.sloppy;
     }
     grave_listed(core, tombstones);
+    if (scan->bytes != NULL) {
+        read->has_more = read->has_stopped = true;
+        return listing_row_decode_name(arena_copy(&read->arena, blob_slice(scan->bytes)),
+                                       &read->last);
+    }
     if (scan->more && scan->pair_count > 0) {
         read->has_more = true;
+        read->has_stopped = false;
         read->last = entries_of(read)[entry_count(read) - 1];
     }
     return true;
@@ -147,6 +156,7 @@ static void read_finish(struct core *core, struct listing_read *read, enum toyst
         page.entries = entries_of(&ended);
         page.count = min_size(entry_count(&ended), ended.query.limit);
         page.has_more = ended.has_more || page.count < entry_count(&ended);
+        page.stop = ended.has_stopped && page.count == entry_count(&ended) ? &ended.last : NULL;
     }
     ended.done(core, ended.done_handle, &page);
     read_release(&ended);
@@ -160,6 +170,15 @@ static void append_row_behind(struct buf *out, enum listing_range range, struct 
     buf_append(out, "", name.size > 0);
 }
 
+static void scan_rows(struct core *core, const struct listing_read *read, const struct buf *from,
+                      const struct buf *to, size_t limit, struct resume resume)
+{
+    if (read->query.may_stop)
+        disk_scan_bounded(core, buf_slice(from), buf_slice(to), limit, resume);
+    else
+        disk_scan(core, TOYSTORE_LISTING, buf_slice(from), buf_slice(to), limit, resume);
+}
+
 static void deleted_on_scanned(struct core *core, const struct core_event *event,
                                struct resume resume)
 {
@@ -171,7 +190,7 @@ static void deleted_on_scanned(struct core *core, const struct core_event *event
         read->omits_deleted = true;
         read_finish(core, read, TOYSTORE_OK);
     } else {
-        read->is_ordered = read->is_ordered && event->pair_count == 0;
+        read->is_ordered = read->is_ordered && event->pair_count == 0 && !event->more;
         read_finish(core, read, add_rows(core, read, event) ? TOYSTORE_OK : TOYSTORE_IO);
     }
 }
@@ -186,7 +205,7 @@ static void scan_deleted(struct core *core, const struct listing_read *read)
                           read->last.name);
     else
         listing_range_end(&to, LISTING_DELETED, query->directory);
-    disk_scan(core, TOYSTORE_LISTING, buf_slice(&from), buf_slice(&to),
+    scan_rows(core, read, &from, &to,
               query->view == LISTING_WITH_DELETED ? query->limit
                                                   : entry_count(read) + SPARE_TOMBSTONES,
               resume_to(deleted_on_scanned, read->handle, 0));
@@ -211,8 +230,7 @@ static void scan_main(struct core *core, const struct listing_read *read)
     struct buf from = {0}, to = {0};
     append_row_behind(&from, LISTING_MAIN, query->directory, query->cookie, query->name);
     listing_range_end(&to, LISTING_MAIN, query->directory);
-    disk_scan(core, TOYSTORE_LISTING, buf_slice(&from), buf_slice(&to), query->limit,
-              resume_to(main_on_scanned, read->handle, 0));
+    scan_rows(core, read, &from, &to, query->limit, resume_to(main_on_scanned, read->handle, 0));
     buf_free(&from);
     buf_free(&to);
 }
@@ -242,7 +260,7 @@ static void scan_sorted(struct core *core, struct listing_read *read)
         to.size--;
     to.blob->data[to.size - 1]++;
     if (slice_compare(buf_slice(&from), buf_slice(&to)) < 0)
-        disk_scan(core, TOYSTORE_LISTING, buf_slice(&from), buf_slice(&to), query->limit,
+        scan_rows(core, read, &from, &to, query->limit,
                   resume_to(sorted_on_scanned, read->handle, core->replica->listing.generation));
     else
         read_finish(core, read, TOYSTORE_OK);

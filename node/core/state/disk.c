@@ -97,8 +97,10 @@ bool disk_again(struct core *core, int status, struct timer *again,
     return true;
 }
 
+enum scan_kind { SCAN_ROWS, SCAN_KEYS, SCAN_BOUNDED };
+
 static void scan(struct core *core, enum toystore_space space, struct slice from, struct slice to,
-                 size_t limit, bool keys_only, struct resume resume)
+                 size_t limit, enum scan_kind kind, struct resume resume)
 {
     if (!core->config.storing) {
         answer_soon(core, EVENT_SCANNED, 0, resume);
@@ -110,19 +112,26 @@ static void scan(struct core *core, enum toystore_space space, struct slice from
     action->key = blob_copy(from);
     action->end = blob_copy(to);
     action->limit = limit;
-    action->keys_only = keys_only;
+    action->keys_only = kind == SCAN_KEYS;
+    action->may_stop = kind == SCAN_BOUNDED;
 }
 
 void disk_scan(struct core *core, enum toystore_space space, struct slice from, struct slice to,
                size_t limit, struct resume resume)
 {
-    scan(core, space, from, to, limit, false, resume);
+    scan(core, space, from, to, limit, SCAN_ROWS, resume);
 }
 
 void disk_scan_keys(struct core *core, enum toystore_space space, struct slice from,
                     struct slice to, size_t limit, struct resume resume)
 {
-    scan(core, space, from, to, limit, true, resume);
+    scan(core, space, from, to, limit, SCAN_KEYS, resume);
+}
+
+void disk_scan_bounded(struct core *core, struct slice from, struct slice to, size_t limit,
+                       struct resume resume)
+{
+    scan(core, TOYSTORE_LISTING, from, to, limit, SCAN_BOUNDED, resume);
 }
 
 void disk_room(struct core *core, struct resume resume)

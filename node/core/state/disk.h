@@ -36,6 +36,12 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
 void disk_scan_keys(struct core *core, enum toystore_space space, struct slice from,
                     struct slice to, size_t limit, struct resume resume);
 
+/* Like disk_scan(), but the work is bounded too: the scan stops early after passing many removed
+ * rows. It then sets `more`, perhaps without any pair, and event->bytes is the last key that it has
+ * covered, which listing_row_decode_name() decodes. For TOYSTORE_LISTING, with a `to`. */
+void disk_scan_bounded(struct core *core, struct slice from, struct slice to, size_t limit,
+                       struct resume resume);
+
 /* How large the store's disk is: EVENT_ROOM. */
 void disk_room(struct core *core, struct resume resume);
 

@@ -52,7 +52,7 @@ enum event_type {
     EVENT_RESOLVED,  /* resume, status (0 or negative errno), from, more: another address follows */
     EVENT_LOADED,    /* resume, status (0, -ENOENT, -EUCLEAN, -EIO), bytes */
     EVENT_COMMITTED, /* resume, status (0, -ENOSPC, -EIO, -ESHUTDOWN: this node stops) */
-    EVENT_SCANNED,   /* resume, status, pairs, more */
+    EVENT_SCANNED,   /* resume, status, pairs, more, bytes: see disk_scan_bounded() */
     EVENT_ROOM, /* resume (or none: unasked), status, room_size, room_free, damaged, names_missing,
                    aside, bodies */
     EVENT_PURGED,      /* resume, status, aside: see disk_purge() */
@@ -193,6 +193,7 @@ struct action {
     struct scratch_job *scratch_job; /* likewise; NULL: delete the file */
     bool durable;
     bool keys_only; /* SCAN: the values are not needed */
+    bool may_stop;  /* SCAN: see disk_scan_bounded() */
     uint64_t call;
     struct call_result *result;
     const struct toystore_request *request; /* borrowed until it is answered */

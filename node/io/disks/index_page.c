@@ -32,8 +32,9 @@ int index_page_read(struct index_page *page, struct toystore_store *store,
     }
     if ((end.size == 0 || slice_compare(first, end) < 0) && !page->more)
         status = store_scan_page(
-            store, &(struct store_page){space, first, end, page->limit, SIZE_MAX, false}, page_add,
-            page);
+            store,
+            &(struct store_page){space, first, end, page->limit, SIZE_MAX, .keys_only = false},
+            page_add, page);
     buf_free(&next);
     return status;
 }

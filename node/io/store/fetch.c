@@ -71,6 +71,7 @@ static void fetch_free(struct fetch *fetch)
     arena_free(&fetch->written_keys);
     free(fetch->directory);
     blob_unref(&fetch->value);
+    blob_unref(&fetch->stop);
     buf_free(&fetch->rows);
     arena_free(&fetch->arena);
     free(fetch);
@@ -119,7 +120,8 @@ struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_pa
          fetch = fetch->next_in_set)
         if (fetch->kind == FETCH_RANGE && fetch->is_current && is_usable(fetch) &&
             fetch->page.space == page->space && fetch->page.keys_only == page->keys_only &&
-            slice_equal(fetch->page.from, page->from) && slice_equal(fetch->page.to, page->to))
+            fetch->page.may_stop == page->may_stop && slice_equal(fetch->page.from, page->from) &&
+            slice_equal(fetch->page.to, page->to))
             return fetch;
     return NULL;
 }

@@ -62,7 +62,8 @@ struct fetch {
     struct blob *value; /* of a row, with its tag, or of a file */
     struct buf rows;    /* struct fetched_row */
     struct arena arena;
-    bool has_more; /* rows may follow the last one */
+    bool has_more;     /* rows may follow the last one */
+    struct blob *stop; /* the scan has stopped early, after this key; or NULL */
 };
 
 /* The current fetches of a store. Zero-initialized, it is empty. */

@@ -146,6 +146,7 @@ struct scan {
     size_t count, limit;
     size_t bytes_left; /* of values; the last one may exceed it */
     bool more;
+    struct blob *stop; /* see store_scan_bounded() */
 };
 
 static bool add_pair(void *arg, struct toystore_bytes key, struct toystore_bytes value)
@@ -167,7 +168,7 @@ static bool scan_run(struct ledger_read *read);
 static bool scans_are_equal(const struct action *a, const struct action *b)
 {
     return a->space == b->space && a->limit == b->limit && a->keys_only == b->keys_only &&
-           slice_equal(blob_slice(a->key), blob_slice(b->key)) &&
+           a->may_stop == b->may_stop && slice_equal(blob_slice(a->key), blob_slice(b->key)) &&
            slice_equal(blob_slice(a->end), blob_slice(b->end));
 }
 
@@ -195,7 +196,8 @@ static void answer_scan(const struct ledger_read *read, int status, const struct
                                           .status = status,
                                           .pairs = scan->pairs,
                                           .pair_count = scan->count,
-                                          .more = scan->more});
+                                          .more = scan->more || scan->stop != NULL,
+                                          .bytes = scan->stop});
 }
 
 static bool scan_run(struct ledger_read *read)
@@ -210,18 +212,22 @@ static bool scan_run(struct ledger_read *read)
         .to = blob_slice(action->end),
         .rows = action->limit,
         .bytes = action->space == TOYSTORE_RECORDS ? SCAN_RECORD_BYTES_MAX : SIZE_MAX,
-        .keys_only = action->keys_only};
+        .keys_only = action->keys_only,
+        .may_stop = action->may_stop};
     struct scan scan = {.limit = page.rows, .bytes_left = page.bytes};
     scan.pairs = base_alloc(scan.limit * sizeof *scan.pairs);
     /* Clients scan only directories. */
     ledger_read_attempt(read, page.space == TOYSTORE_LISTING ? JOB_CLIENT : JOB_BACKGROUND);
-    int status = ledger->store != NULL ? store_scan_page(ledger->store, &page, add_pair, &scan) : 0;
+    int status = ledger->store != NULL
+                     ? store_scan_bounded(ledger->store, &page, add_pair, &scan, &scan.stop)
+                     : 0;
     bool is_read = attempt_end(&read->attempt);
     if (is_read && status == -EUCLEAN && page.space == TOYSTORE_LISTING)
         ledger_names_unread(ledger);
     if (is_read)
         answer_scan(read, status, &scan);
     free(scan.pairs);
+    blob_unref(&scan.stop);
     arena_free(&scan.arena);
     return is_read;
 }

@@ -35,7 +35,10 @@ void markers_note_scan(struct markers *markers, uint64_t skipped, struct slice f
         return;
     pthread_mutex_lock(&markers->mutex);
     markers->skipped += skipped;
-    if (!markers->is_urgent || skipped >= MARKERS_URGENT) {
+    /* A scan that has stopped early goes on in the range that it has reported. */
+    bool is_covered = markers->is_urgent && slice_compare(first, blob_slice(markers->first)) >= 0 &&
+                      slice_compare(last, blob_slice(markers->last)) <= 0;
+    if (!markers->is_urgent || (skipped >= MARKERS_URGENT && !is_covered)) {
         blob_unref(&markers->first);
         blob_unref(&markers->last);
         markers->first = blob_copy(first);

@@ -195,7 +195,7 @@ static int scan_all(struct toystore_store *store, struct store_page page, toysto
                     void *arg)
 {
     page.rows = page.bytes = SIZE_MAX;
-    return rocksdb_scan_page(store, &page, entry, arg);
+    return rocksdb_scan_page(store, &page, entry, arg, NULL);
 }
 
 static int store_scan(struct toystore_store *store, enum toystore_space space,

@@ -99,11 +99,11 @@ int rocksdb_value_of(struct rocksdb_store *self, struct slice stored, enum file_
 int rocksdb_get_value(struct rocksdb_store *self, enum toystore_space space, struct slice key,
                       enum file_reading files, struct stored_value *ret);
 void rocksdb_value_end(struct rocksdb_store *self, struct stored_value *value);
-/* These implement store_load() and store_scan_page(). */
+/* These implement store_load() and store_scan_bounded(). */
 int rocksdb_load(struct toystore_store *store, enum toystore_space space, struct slice key,
                  struct blob **ret_value);
 int rocksdb_scan_page(struct toystore_store *store, const struct store_page *page,
-                      toystore_entry_fn *entry, void *arg);
+                      toystore_entry_fn *entry, void *arg, struct blob **ret_stop);
 /* Runs a FETCH_RANGE, and returns its status. The caller keeps the database open. */
 int rocksdb_fetch_range(struct fetch *fetch);
 

@@ -3,8 +3,13 @@
  * A scan that must not wait (fetch.h) first iterates over the caches. If a block is missing, a
  * thread reads the whole page. The repeated scan merges that page with the rows that were written
  * meanwhile, and goes on after its last row if deletions have shortened it. So the result is
- * current, and writes do not make a scan start over. */
+ * current, and writes do not make a scan start over.
+ *
+ * On a thread, a scan with `may_stop` ends after a bounded number of deletion markers, and says how
+ * far it has come, so that its caller can report progress and go on from there. */
 #include "io/store/store_rocksdb.h"
+
+#include "io/store/scan_bound.h"
 
 #include <stdlib.h>
 
@@ -16,9 +21,11 @@ struct consumer {
     void *arg;
     struct slice key; /* of the row that is being passed on */
     bool has_stopped;
+    struct blob *stop; /* see store_scan_bounded() */
 };
 
-enum { STOP = 1 };
+enum { STOP = 1, MANY_MARKERS };
+enum { ROWS_PER_MARKER_COUNT = 8 }; /* reading the count costs as much as a few rows */
 
 /* Gets a row as it is stored. Returns 0 for the next row, STOP, or an error. */
 typedef int row_fn(void *arg, struct slice key, struct slice stored);
@@ -30,41 +37,73 @@ int rocksdb_iterator_status(struct rocksdb_store *self, size_t family, rocksdb_i
     return text == NULL ? 0 : rocks_read_error(&self->rocks, family, text);
 }
 
-/* Calls `row` for each row of the range. Returns 0 at its end, STOP, or an error. The caller keeps
- * the database open. */
-static int iterate(struct rocksdb_store *self, const struct store_page *page, bool may_wait,
+/* Returns the least key after `key`, in `out`. */
+static struct slice key_behind(struct buf *out, struct slice key)
+{
+    out->size = 0;
+    buf_append(out, key.data, key.size);
+    buf_append(out, "", 1);
+    return buf_slice(out);
+}
+
+static struct slice iterator_key(const rocksdb_iterator_t *at)
+{
+    size_t size;
+    const char *key = rocksdb_iter_key(at, &size);
+    return slice_of(key, size);
+}
+
+static int iterator_status(struct rocksdb_store *self, size_t family, rocksdb_iterator_t *at)
+{
+    char *text = NULL;
+    rocksdb_iter_get_error(at, &text);
+    if (text == NULL || strstr(text, "Too many internal keys skipped") == NULL)
+        return text == NULL ? 0 : rocks_read_error(&self->rocks, family, text);
+    rocksdb_free(text);
+    return MANY_MARKERS;
+}
+
+enum scan_mode {
+    SCAN_CACHED,  /* uses only memory, and gives up after MARKERS_URGENT markers */
+    SCAN_LIMITED, /* may wait for the disk, and gives up likewise */
+    SCAN_WHOLE
+};
+
+/* Calls `row` for each row of the range. Returns 0 at its end, STOP, MANY_MARKERS or an error. The
+ * caller keeps the database open. */
+static int iterate(struct rocksdb_store *self, const struct store_page *page, enum scan_mode mode,
                    row_fn *row, void *arg)
 {
     int status = 0;
-    rocksdb_readoptions_t *read = may_wait ? rocks_read_options_new() : rocks_cached_options_new();
+    rocksdb_readoptions_t *read =
+        mode == SCAN_CACHED ? rocks_cached_options_new() : rocks_read_options_new();
     /* Without a bound the iterator walks over all that was deleted behind the range. */
     if (page->to.size != 0)
         rocksdb_readoptions_set_iterate_upper_bound(read, (const char *)page->to.data,
                                                     page->to.size);
     bool counts_markers = page->space == TOYSTORE_LISTING && page->to.size != 0;
+    bool is_limited = counts_markers && mode != SCAN_WHOLE;
     uint64_t markers_before = counts_markers ? markers_skipped_by_thread() : 0;
-    if (counts_markers && !may_wait) /* then a thread does the scan */
+    if (is_limited) /* RocksDB counts only between two rows */
         rocksdb_readoptions_set_max_skippable_internal_keys(read, MARKERS_URGENT);
     rocksdb_iterator_t *at =
         rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[page->space]);
     rocksdb_iter_seek(at, page->from.size ? (const char *)page->from.data : "", page->from.size);
-    for (; rocksdb_iter_valid(at); rocksdb_iter_next(at)) {
-        size_t key_size, size = 0;
-        const char *key = rocksdb_iter_key(at, &key_size);
+    for (size_t rows = 1; rocksdb_iter_valid(at); rocksdb_iter_next(at), rows++) {
+        size_t size = 0;
         const char *stored = page->keys_only ? NULL : rocksdb_iter_value(at, &size);
-        status = row(arg, slice_of(key, key_size), slice_of(stored, size));
+        status = row(arg, iterator_key(at), slice_of(stored, size));
+        if (status == 0 && is_limited && rows % ROWS_PER_MARKER_COUNT == 0 &&
+            markers_skipped_by_thread() - markers_before >= MARKERS_URGENT)
+            status = MANY_MARKERS;
         if (status != 0)
             break;
     }
     if (status == 0)
-        status = rocksdb_iterator_status(self, page->space, at);
-    if (counts_markers && status >= 0) {
-        struct slice last = page->to;
-        if (status == STOP)
-            last.data = (const uint8_t *)rocksdb_iter_key(at, &last.size);
+        status = iterator_status(self, page->space, at);
+    if (counts_markers && (status == 0 || status == STOP))
         markers_note_scan(&self->rocks.markers, markers_skipped_by_thread() - markers_before,
-                          page->from, last);
-    }
+                          page->from, status == STOP ? iterator_key(at) : page->to);
     rocksdb_iter_destroy(at);
     rocksdb_readoptions_destroy(read);
     return status;
@@ -95,10 +134,37 @@ static int collect_row(void *arg, struct slice key, struct slice stored)
     return is_last || row.status < 0 ? STOP : 0;
 }
 
+/* Goes on with a scan that has met many markers, behind its last row, and for a bounded stretch. */
+static int fetch_stretch(struct fetch *fetch, struct collector *collector)
+{
+    struct rocks *rocks = &fetch->store->rocks;
+    struct store_page stretch = fetch->page;
+    struct buf from = {0};
+    struct buf to = {0};
+    if (collector->count > 0) {
+        const struct fetched_row *rows = (const void *)buf_slice(&fetch->rows).data;
+        stretch.from = key_behind(&from, rows[collector->count - 1].key);
+    }
+    fetch->stop = scan_bound_find(rocks, stretch.space, stretch.from, stretch.to);
+    if (fetch->stop != NULL)
+        stretch.to = key_behind(&to, blob_slice(fetch->stop));
+    /* The markers probably go on behind the stretch. */
+    markers_note_scan(&rocks->markers, MARKERS_URGENT, fetch->page.from, fetch->page.to);
+    int status = iterate(fetch->store, &stretch, SCAN_WHOLE, collect_row, collector);
+    if (status != 0)
+        blob_unref(&fetch->stop);
+    buf_free(&from);
+    buf_free(&to);
+    return status;
+}
+
 int rocksdb_fetch_range(struct fetch *fetch)
 {
-    int status =
-        iterate(fetch->store, &fetch->page, true, collect_row, &(struct collector){.fetch = fetch});
+    struct collector collector = {.fetch = fetch};
+    int status = iterate(fetch->store, &fetch->page,
+                         fetch->page.may_stop ? SCAN_LIMITED : SCAN_WHOLE, collect_row, &collector);
+    if (status == MANY_MARKERS)
+        status = fetch_stretch(fetch, &collector);
     fetch->has_more = status != 0;
     return status == STOP ? 0 : status;
 }
@@ -171,7 +237,9 @@ static int consume_fetched(struct consumer *consumer, struct fetch *fetch, struc
     assert(rows != NULL || row_count == 0);
     for (size_t r = 0, w = 0; !consumer->has_stopped;) {
         int order = r < row_count ? -1 : 1, status;
-        if (r == row_count && (w == written_count || fetch->has_more))
+        if (r == row_count &&
+            (w == written_count || fetch->has_more ||
+             (fetch->stop != NULL && slice_compare(written[w], blob_slice(fetch->stop)) > 0)))
             return miss < 0 ? miss : fetch->status;
         if (r < row_count && w < written_count)
             order = slice_compare(rows[r].key, written[w]);
@@ -197,15 +265,16 @@ static int consume_database(struct consumer *consumer, const struct store_page *
     int status = rocks_read_begin(&self->rocks);
     if (status < 0)
         return status;
-    status = iterate(self, page, self->fetches.set == NULL, consume_stored, consumer);
+    status = iterate(self, page, self->fetches.set == NULL ? SCAN_WHOLE : SCAN_CACHED,
+                     consume_stored, consumer);
     rocks_read_end(&self->rocks);
-    if (status == -EWOULDBLOCK)
+    if (status == -EWOULDBLOCK || status == MANY_MARKERS)
         return fetch_range(self, page);
     return status == STOP ? 0 : status;
 }
 
 int rocksdb_scan_page(struct toystore_store *store, const struct store_page *page,
-                      toystore_entry_fn *entry, void *arg)
+                      toystore_entry_fn *entry, void *arg, struct blob **ret_stop)
 {
     struct rocksdb_store *self = rocksdb_of(store);
     struct consumer consumer = {self, page->keys_only, entry, .arg = arg};
@@ -219,13 +288,14 @@ int rocksdb_scan_page(struct toystore_store *store, const struct store_page *pag
         struct fetch *fetch = fetch_find_range(self, &rest);
         status = fetch != NULL ? consume_fetched(&consumer, fetch, &last)
                                : consume_database(&consumer, &rest);
+        if (status == 0 && fetch != NULL && !consumer.has_stopped)
+            consumer.stop = blob_ref(fetch->stop);
         if (status < 0 || fetch == NULL || consumer.has_stopped || !fetch->has_more)
             break;
-        from.size = 0;
-        buf_append(&from, last.data, last.size);
-        buf_append(&from, "", 1);
-        rest.from = buf_slice(&from);
+        rest.from = key_behind(&from, last);
     }
     buf_free(&from);
+    if (consumer.stop != NULL)
+        *ret_stop = consumer.stop;
     return status;
 }

@@ -17,9 +17,16 @@ const struct toystore_store_ops *store_by_name(const char *name)
 int store_scan_page(struct toystore_store *store, const struct store_page *page,
                     toystore_entry_fn *entry, void *arg)
 {
+    assert(!page->may_stop);
+    return store_scan_bounded(store, page, entry, arg, NULL);
+}
+
+int store_scan_bounded(struct toystore_store *store, const struct store_page *page,
+                       toystore_entry_fn *entry, void *arg, struct blob **ret_stop)
+{
     const struct toystore_store_ops *ops = store->ops;
     if (ops == &store_rocksdb)
-        return rocksdb_scan_page(store, page, entry, arg);
+        return rocksdb_scan_page(store, page, entry, arg, ret_stop);
     return (page->keys_only && ops->scan_keys != NULL ? ops->scan_keys : ops->scan)(
         store, page->space, bytes_of(page->from), bytes_of(page->to), entry, arg);
 }

@@ -30,10 +30,15 @@ struct store_page {
     struct slice from, to;
     size_t rows, bytes;
     bool keys_only;
+    bool may_stop; /* after many deletion markers (scan_bound.h) */
 };
 /* Like ops->scan or ops->scan_keys. The bounds tell a thread how much to read (fetch.h). */
 int store_scan_page(struct toystore_store *store, const struct store_page *page,
                     toystore_entry_fn *entry, void *arg);
+/* The same for a page that may have `may_stop`. If the scan stops early, it sets *ret_stop to the
+ * last key that it has covered, which the caller releases. */
+int store_scan_bounded(struct toystore_store *store, const struct store_page *page,
+                       toystore_entry_fn *entry, void *arg, struct blob **ret_stop);
 /* Like ops->get, but returns the value in a new blob. */
 int store_load(struct toystore_store *store, enum toystore_space space, struct slice key,
                struct blob **ret_value);

@@ -7,6 +7,8 @@
 #include "core/lease/dir_cache.h"
 #include "core/members/protocol.h"
 #include "core/view/view.h"
+#include "rules/put_flags.h"
+#include "wire/client.h"
 
 #include <stdlib.h>
 
@@ -322,6 +324,11 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
         struct list_view_reply newer;
         member->omits_deleted =
             list_view_reply_decode(answer->result, &newer) && newer.omits_deleted;
+        struct list_bounded_reply newest;
+        if (list_bounded_reply_decode(answer->result, &newest)) {
+            member->last_cookie = newest.last_cookie;
+            member->last_name = newest.last_name;
+        }
         list->lacks_index = list->lacks_index || member->reply.status == TOYSTORE_NO_METHOD;
         member->failed = member->reply.status != TOYSTORE_OK;
         if (!member->failed)
@@ -344,7 +351,8 @@ static struct blob *pack_question(const struct core *core, const struct coord_li
                                               [LIST_SORTED] = LISTING_BY_POSITION,
                                               [LIST_SNAPSHOT] = LISTING_WITH_DELETED,
                                               [LIST_PREFETCH] = LISTING_WITH_DELETED};
-    struct list_view_request question = {
+    struct list_bounded_request question = {
+        .may_stop = true,
         .view = views[list->purpose],
         .prefix = list->prefix,
         .layout_oldest = list->numbers[0],
@@ -354,7 +362,7 @@ static struct blob *pack_question(const struct core *core, const struct coord_li
         .after_name = list->after_name,
         .limit = list->page_limit,
         .asker = dir_cache_requester(core, list->names, list->directory)};
-    return rpc_pack_list_view_request(&question);
+    return rpc_pack_list_bounded_request(&question);
 }
 
 static void ask_member(struct core *core, struct coord_list *list, size_t index)
@@ -463,6 +471,8 @@ static void list_begin(struct core *core, const struct toystore_request *request
     /* One more tells whether the page may end there. */
     list->page_limit = (unsigned)min_size(list->limit + 1, LIST_ENTRIES_MAX);
     list->after = request->after ? request->after + 1 : 0;
+    list->first_page = page_of_cookie(list->after);
+    list->is_in_steps = purpose == LIST_SNAPSHOT || (request->attributes.flags & LIST_IN_STEPS) != 0;
     if (purpose == LIST_SORTED) {
         list->after_name = arena_copy(&list->arena, slice_public(request->value));
         list->prefix = arena_copy(&list->arena, slice_public(request->extra));

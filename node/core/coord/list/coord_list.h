@@ -28,6 +28,8 @@ struct list_member {
     struct blob *frame; /* its answer; NULL: none yet */
     struct list_reply reply;
     bool omits_deleted;
+    uint64_t last_cookie; /* with a `last_name`, where its page has stopped early */
+    struct slice last_name;
     uint64_t serial; /* of the lease that it granted; 0: none, or it is of an older version */
 };
 
@@ -41,14 +43,16 @@ struct coord_list {
     enum list_purpose purpose;
     struct slice prefix; /* of the positions */
     int strict;
-    bool lacks_index; /* a member cannot list in the order of positions */
-    bool sloppy;    /* a name was told without a quorum */
-    uint64_t names; /* what lease/dir_cache.h knows it by; 0: it does not */
+    bool lacks_index;    /* a member cannot list in the order of positions */
+    bool sloppy;         /* a name was told without a quorum */
+    uint64_t names;      /* what lease/dir_cache.h knows it by; 0: it does not */
     uint64_t renewal_us; /* when it began, if it only renews a directory lease; else 0 */
 
     unsigned page_limit; /* entries that a member is asked for */
     uint64_t after;      /* this page begins after (after, after_name) */
     struct slice after_name;
+    uint64_t first_page; /* page_of_cookie() of the request's first cookie */
+    bool is_in_steps;    /* the caller takes a page that only says where to go on (LIST_IN_STEPS) */
     uint32_t attempt;
     const struct layout *layouts[2]; /* oldest and newest; their numbers stay known */
     uint32_t numbers[2];
@@ -61,6 +65,7 @@ struct coord_list {
     struct toystore_entry *entries; /* as found so far */
     size_t entry_count, entry_capacity;
     bool more;
+    bool is_short;     /* the page ends early, because a member has stopped among removed rows */
     uint8_t *doubts;   /* per entry: enum list_doubt */
     size_t resolve_at; /* entries before it are known, or being read */
     unsigned lookups;  /* gets in progress */

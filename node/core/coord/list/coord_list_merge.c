@@ -66,6 +66,9 @@ static bool find_horizon(const struct coord_list *list, struct lease_item *ret)
         struct lease_item last = {0}, item;
         for (uint32_t k = 0; k < reply->entries.count && item_read(list, &cursor, &item); k++)
             last = item;
+        if (list->members[i].last_name.size > 0)
+            last = (struct lease_item){.cookie = list->members[i].last_cookie,
+                                       .name = list->members[i].last_name};
         if (!any || item_compare(&last, ret) < 0)
             *ret = last;
         any = true;
@@ -263,6 +266,9 @@ static void read_page(struct core *core, struct coord_list *list)
     free(streams);
     if (bounded && !full)
         drop_beside(list, &horizon);
+    list->is_short = false;
+    for (size_t i = 0; i < list->member_count && list->entry_count < list->limit; i++)
+        list->is_short = list->is_short || list->members[i].last_name.size > 0;
     list->after = horizon.cookie;
     list->after_name = arena_copy(&list->arena, horizon.name);
 }

@@ -1,9 +1,12 @@
 /* coord_list_resolve: completes a merged page. A name that the members' entries leave in doubt is
  * read with a get, many at a time. Then the caller gets the page, or the next one is requested if
- * this one has no live name. */
+ * this one has no live name. A caller that lists in steps requests that page itself, so that its
+ * own deadlines can follow the progress. */
 #include "core/coord/list/coord_list.h"
 #include "rules/key.h"
+#include "wire/client.h"
 
+#include <stdlib.h>
 #include <sys/stat.h>
 
 enum { LOOKUPS_MAX = 64 };
@@ -115,12 +118,46 @@ static void keep_live_entries(struct coord_list *list)
     list->entry_count = kept;
 }
 
+/* Answers with one nameless tombstone, behind whose cookie the caller goes on. */
+static void finish_step(struct core *core, struct coord_list *list)
+{
+    free(list->entries);
+    list->entries = base_alloc(sizeof *list->entries);
+    list->entry_count = list->entry_capacity = 1;
+    list->entries[0] =
+        (struct toystore_entry){.name = slice_to_public(slice_str("")),
+                                .kind = TOYSTORE_TOMBSTONE,
+                                .cookie = (page_of_cookie(list->after) << PAGE_SHIFT) - 1};
+    list_finish(core, list, TOYSTORE_OK);
+}
+
+/* A caller expects a small directory in one page, whatever was deleted from it. One that lists in
+ * steps has deadlines of its own, and gets what has been found in half of the time. */
+static bool fills_page(const struct core *core, const struct coord_list *list)
+{
+    return list->purpose == LIST_CURRENT && list->is_short && list->more && list->entry_count > 0 &&
+           (!list->is_in_steps || core->now_us < list->begun_us + 1000ULL * list->deadline_ms / 2);
+}
+
 static void page_end(struct core *core, struct coord_list *list)
 {
     if (list->purpose != LIST_SNAPSHOT)
         keep_live_entries(list);
-    if (list->entry_count > 0 || !list->more || list->purpose != LIST_CURRENT) {
+    if (fills_page(core, list)) {
+        if (!list->is_in_steps)
+            list_restart_deadline(core, list);
+        list->resolve_at = list->entry_count;
+        list_move(core, list, LIST_ASK);
+        return;
+    }
+    if (list->entry_count > 0 || !list->more || list->purpose == LIST_SORTED ||
+        list->purpose == LIST_PREFETCH) {
         list_finish(core, list, TOYSTORE_OK);
+        return;
+    }
+    if (list->is_in_steps && list->page_limit == LIST_ENTRIES_MAX &&
+        page_of_cookie(list->after) > list->first_page) {
+        finish_step(core, list);
         return;
     }
     if (list->page_limit == LIST_ENTRIES_MAX)

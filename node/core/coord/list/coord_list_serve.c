@@ -36,15 +36,15 @@ static struct blob *own_partitions(struct core *core)
 }
 
 static void reply(struct core *core, const struct rpc_origin *origin, enum toystore_status status,
-                  const struct list_view_reply *found)
+                  const struct list_bounded_reply *found)
 {
-    struct list_view_reply message = found ? *found : (struct list_view_reply){0};
+    struct list_bounded_reply message = found ? *found : (struct list_bounded_reply){0};
     struct view view = view_of(core, 0);
     message.status = status;
     message.layout_oldest = view.oldest;
     message.layout_newest = view.newest;
     struct buf out = {0};
-    list_view_reply_encode(&out, &message); /* who asked for a List leaves out the end */
+    list_bounded_reply_encode(&out, &message); /* who asked for a List leaves out the end */
     rpc_reply(core, origin, &out);
 }
 
@@ -52,10 +52,14 @@ static void serve_on_page(struct core *core, uint64_t handle, const struct listi
 {
     struct list_serve *serve = pool_get(&core->coord->list_serves, handle);
     struct buf items = {0};
-    struct list_view_reply found = {.more = page->has_more,
+    struct list_bounded_reply found = {.more = page->has_more,
                                     .granted = serve->serial != 0,
                                     .serial = serve->serial,
                                     .omits_deleted = page->omits_deleted};
+    if (page->stop != NULL) {
+        found.last_cookie = page->stop->cookie;
+        found.last_name = page->stop->name;
+    }
     for (size_t i = 0; i < page->count; i++) {
         const struct listing *listing = &page->entries[i];
         lease_item_encode(&items, &(struct lease_item){.cookie = listing->cookie,
@@ -95,6 +99,7 @@ void list_handle(struct core *core, const struct rpc_request *request)
 {
     struct list_request list;
     struct list_view_request newer;
+    struct list_bounded_request newest;
     if (!list_view_request_decode(request->params, &newer))
         newer = (struct list_view_request){.view = LISTING_WITH_DELETED};
     if (!list_request_decode(request->params, &list) || newer.view > LISTING_BY_POSITION) {
@@ -122,6 +127,7 @@ void list_handle(struct core *core, const struct rpc_request *request)
         .cookie = list.after,
         .name = list.after_name,
         .prefix = newer.prefix,
+        .may_stop = list_bounded_request_decode(request->params, &newest) && newest.may_stop,
         .limit = list.limit ? min_size(list.limit, LIST_ENTRIES_MAX) : LIST_ENTRIES_MAX};
     listing_read(core, &query, serve_on_page, handle);
 }
