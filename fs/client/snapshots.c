@@ -10,6 +10,7 @@
 #include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 #include "rules/delegation.h"
+#include "tree/trash_snapshot.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +63,8 @@ struct taken {
     const char *name; /* of a named snapshot */
     enum toystore_status status;
     uint64_t at_us;
-    char why[600]; /* why it failed, or why it is delayed */
+    bool yields_to_full_disk; /* the caller frees space, and would rather go on without it */
+    char why[600];            /* why it failed, or why it is delayed */
 };
 
 static void take_on_result(void *arg, const struct toystore_result *result)
@@ -134,6 +136,8 @@ static bool wait_until_listed(struct store_client *client, struct taken *taken,
                   "see toystore status");
         bool is_late = found != NULL && stored->clock_us > taken->at_us + LATE_US;
         free(stored);
+        overdue = overdue || (is_late && taken->yields_to_full_disk &&
+                              snapshot_lacks_space(TOYSTORE_OK, taken->why));
         if (listed || found == NULL || overdue) {
             waiting_end();
             return listed;
@@ -148,10 +152,11 @@ static bool wait_until_listed(struct store_client *client, struct taken *taken,
 
 /* ---- snapshots that are held while a command runs ---- */
 
-enum toystore_status snapshot_try_and_switch(struct store_client *client, char *why,
-                                             size_t why_size)
+static enum toystore_status try_and_switch(struct store_client *client, bool yields_to_full_disk,
+                                           char *why, size_t why_size)
 {
-    struct taken taken = {.status = TOYSTORE_UNAVAILABLE};
+    struct taken taken = {.status = TOYSTORE_UNAVAILABLE,
+                          .yields_to_full_disk = yields_to_full_disk};
     struct stored_settings *stored = settings_fetch(client);
     bool on =
         stored != NULL && stored->settings.minute_us != 0 && cluster_allows(client, PROTOCOL_PAST);
@@ -171,9 +176,15 @@ enum toystore_status snapshot_try_and_switch(struct store_client *client, char *
     return taken.status;
 }
 
+enum toystore_status snapshot_try_and_switch(struct store_client *client, char *why,
+                                             size_t why_size)
+{
+    return try_and_switch(client, true, why, why_size);
+}
+
 bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size)
 {
-    enum toystore_status status = snapshot_try_and_switch(client, why, why_size);
+    enum toystore_status status = try_and_switch(client, false, why, why_size);
     /* The caller decides whether it can do without a snapshot, but not without a mount's files. */
     client->exit_status = status == STATUS_UNPUBLISHED ? EXIT_NO : EXIT_DONE;
     if (client->exit_status != EXIT_DONE)

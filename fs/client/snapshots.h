@@ -24,8 +24,8 @@ bool snapshot_hold_and_switch(struct store_client *client, uint64_t time_us);
  * with the reason in `why`, which is empty if history is off. */
 bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size);
 
-/* Like snapshot_take_and_switch(), but leaves it to the caller to explain a failure. Returns the
- * node's answer to the request. */
+/* Like snapshot_take_and_switch(), but leaves it to the caller to explain a failure, and does not
+ * wait for a snapshot that a full disk holds up. Returns the node's answer to the request. */
 enum toystore_status snapshot_try_and_switch(struct store_client *client, char *why,
                                              size_t why_size);
 

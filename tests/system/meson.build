@@ -13,6 +13,8 @@ shared_module('table_reads', 'lib/table_reads.c', name_prefix: 'lib', dependenci
   override_options: ['b_sanitize=none'])
 shared_module('visible_close', 'lib/visible_close.c', name_prefix: 'lib', dependencies: dependency('dl'),
   override_options: ['b_sanitize=none'])
+removed_names = executable('removed_names', 'lib/removed_names.c', include_directories: include,
+  link_with: [node_libs], dependencies: [uv, openssl, rocksdb, threads])
 keep_past = executable('keep_past', 'lib/keep_past.c', include_directories: include,
   link_with: [node_libs], dependencies: [uv, openssl, rocksdb, threads])
 
@@ -58,6 +60,7 @@ subdir('delegate')
 subdir('disk')
 subdir('entry_points')
 subdir('files')
+subdir('full')
 subdir('handover')
 subdir('history')
 subdir('http')

@@ -3,6 +3,7 @@
 
 #include "core/coord/quorum_call.h"
 #include "core/members/members_priv.h"
+#include "core/replica/full_replica.h"
 
 /* From these sizes on, a full disk may refuse an inline file, and a file record that grows. */
 enum { REFUSED_FILE_SIZE = 512, REFUSED_RECORD_SIZE = 2048 };
@@ -63,13 +64,6 @@ void stand_in_on_no_space(struct core *core, node_id id)
         entry->refuses_until_us = core->now_us + REFUSAL_VALID_MS * 1000ULL;
 }
 
-static bool is_full(const struct core *core, node_id id)
-{
-    const struct member_entry *entry = members_get(core, id);
-    return members_condition(core, id)->disk_full ||
-           (entry != NULL && core->now_us < entry->refuses_until_us);
-}
-
 static bool adds_data(struct slice key, enum toystore_kind kind, size_t value_size)
 {
     if (key_has_prefix(key, KEY_FILES))
@@ -79,11 +73,7 @@ static bool adds_data(struct slice key, enum toystore_kind kind, size_t value_si
 
 static uint32_t full_witnesses(const struct core *core, const struct electorate *electorate)
 {
-    uint32_t full = 0;
-    for (uint32_t left = electorate->witnesses; left != 0; left &= left - 1)
-        if (is_full(core, electorate->members[__builtin_ctz(left)]))
-            full |= left & -left;
-    return full;
+    return electorate->witnesses != 0 ? electorate->witnesses & full_replicas(core, electorate) : 0;
 }
 
 bool stand_in_must_coordinate(const struct core *core, struct slice key,

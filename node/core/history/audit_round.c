@@ -115,6 +115,7 @@ static bool has_majorities(const struct core *core, const struct auditor *audito
                            struct obstacle *ret_obstacle)
 {
     bool has_all = true;
+    node_id full = 0;
     *ret_obstacle = (struct obstacle){0};
     for (uint32_t partition = 0; partition < view_ring_size(core); partition++) {
         struct electorate electorate;
@@ -133,7 +134,15 @@ static bool has_majorities(const struct core *core, const struct auditor *audito
                 obstacle_prefer(
                     ret_obstacle,
                     obstacle_of_replica(core, partition, electorate.members[i], auditors, count));
+        for (unsigned i = 0; i < electorate.member_count; i++)
+            if ((audited >> i & 1) == 0 && rpc_reachable(core, electorate.members[i]) &&
+                members_condition(core, electorate.members[i])->disk_full)
+                full = electorate.members[i];
     }
+    /* Beside a node that is down, a full one is needed, and cannot store the records that it lacks.
+     * A command that deletes must learn that waiting is in vain. */
+    if (full != 0 && ret_obstacle->cause == CAUSE_DOWN)
+        *ret_obstacle = (struct obstacle){CAUSE_NO_SPACE, full};
     return has_all;
 }
 

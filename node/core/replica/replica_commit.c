@@ -4,6 +4,7 @@
  * while an accept is on its way to the disk must see it, since its acknowledgement still counts.
  * What the disk then refuses is taken out again. */
 #include "core/members/forks.h"
+#include "core/replica/full_replica.h"
 #include "core/replica/retained_priv.h"
 #include "core/replica/tree.h"
 #include "core/replica/unsettled.h"
@@ -118,6 +119,17 @@ static void collect_grave(struct core *core, struct replica_op *op, const struct
     grave_write(core, work->key, &op->grave_before, &op->grave_after, &work->batch);
 }
 
+/* The location record of a directory is no name: removing a tree may have to create it. */
+static bool creates_file(const struct replica_op *op)
+{
+    const struct replica_work *work = &op->work;
+    if (op->depth != REPLICA_DECODED || op->before.size > 0 || !work->record.has_register ||
+        work->record.reg.version.kind == TOYSTORE_TOMBSTONE)
+        return false;
+    return key_has_prefix(work->key, KEY_FILES) ||
+           (!key_is_internal(work->key) && work->record.reg.version.kind != TOYSTORE_INTERNAL);
+}
+
 /* A deletion keeps the old value in the record for snapshots, a promise writes the record again,
  * and expiry shrinks it. All three must work on a full disk, since they are the way to free it. */
 static enum batch_need need_of(const struct replica_op *op, struct slice record)
@@ -127,12 +139,18 @@ static enum batch_need need_of(const struct replica_op *op, struct slice record)
         slice_equal(op->work.key, slice_str(KEY_LOSSES)) ||
         slice_equal(op->work.key, slice_str(KEY_ADMIN_LOG)))
         return BATCH_ESSENTIAL;
-    if (key_has_prefix(op->work.key, KEY_RECLAIM) && record.size > op->before.size)
-        return BATCH_DECIDES;
+    if (key_has_prefix(op->work.key, KEY_RECLAIM) && record.size > op->before.size &&
+        record.size > TINY_RECORD_MAX)
+        return BATCH_UNBLOCKS; /* the lists of open files and garbage */
     if (op->depth != REPLICA_DECODED)
         return op->before.size > 0 && record.size <= op->before.size + REWRITE_GROWTH_MAX
                    ? BATCH_REWRITES
                    : BATCH_ADDS;
+    if (version->kind == TOYSTORE_TOMBSTONE &&
+        op->work.record.sloppy_count == 0 && record.size <= TINY_RECORD_MAX)
+        return BATCH_REWRITES;
+    if (creates_file(op) && version->kind == TOYSTORE_DIRECTORY && record.size <= TINY_RECORD_MAX)
+        return BATCH_UNBLOCKS; /* rm -r moves a directory into the trash */
     if (op->before.size == 0 ||
         (op->work.record.sloppy_count > 0 && record.size > op->before.size + REWRITE_GROWTH_MAX))
         return BATCH_ADDS;
@@ -166,8 +184,10 @@ static void collect_write(struct core *core, struct replica_op *op)
         }
     }
     enum batch_need need = need_of(op, entry.record);
-    if (need != BATCH_ADDS || work->batch.need != BATCH_DECIDES)
+    bool may_use_reserve = work->batch.need == BATCH_DECIDES || work->batch.need == BATCH_UNBLOCKS;
+    if (!may_use_reserve || need != BATCH_ADDS)
         work->batch.need = need;
+    work->batch.creates_file = creates_file(op);
     collect_entry(core, op, &entry);
     collect_grave(core, op, &entry);
     snapshot_clock_observe_record(core, &work->record);

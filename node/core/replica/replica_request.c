@@ -4,6 +4,7 @@
  * (replica_transfer.c). */
 #include "core/lease/grant.h"
 #include "core/members/protocol.h"
+#include "core/replica/full_replica.h"
 #include "core/replica/audited.h"
 #include "core/replica/hint.h"
 #include "core/replica/retained.h"
@@ -225,6 +226,11 @@ static enum toystore_status work_put(struct core *core, struct replica_request *
         return TOYSTORE_UNKNOWN;
     if (stands_in(core, request->partition, &electorate))
         work->batch.need = BATCH_DECIDES;
+    else if (full_replica_must_accept(core, &(struct accept_facts){.partition = request->partition,
+                                                                   .electorate = &electorate,
+                                                                   .version = &incoming.reg.version,
+                                                                   .on_behalf = put->on_behalf}))
+        work->batch.need = BATCH_UNBLOCKS;
     work->damaged = false;
     work->durable = put->durable;
     bool plain = incoming.sloppy_count == 0 && work->record.sloppy_count == 0;

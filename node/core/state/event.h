@@ -141,8 +141,9 @@ enum action_type {
 enum batch_need {
     BATCH_ADDS,     /* new data: refused once only the reserve is left */
     BATCH_DECIDES,  /* new data that a witness accepts in place of a data replica: may use most of
-                       the reserve, because a refusal would leave the put in doubt. So may the
-                       lists of open files and garbage, which deletions need */
+                       the reserve, because a refusal would leave the put in doubt */
+    BATCH_UNBLOCKS, /* takes space, but deletions depend on it: may use the reserve, and half of
+                       the reserve file */
     BATCH_REWRITES, /* replaces one record by one with the same payload or less, as a deletion does
                        that keeps the old value for a snapshot: never refused for its size */
     BATCH_OPTIONAL, /* background work that can wait: never uses the reserve, however small it is */
@@ -154,6 +155,7 @@ struct batch {
     struct batch_write *writes;
     size_t count, capacity;
     enum batch_need need;
+    bool creates_file; /* as BATCH_ADDS, it is then refused even if it is tiny */
     struct body_change body;
 };
 

@@ -177,7 +177,7 @@ enum {
     SMALL = 2048,             /* records of this size are not worth a look at the disk each */
     UNMEASURED_MAX = 1 << 18, /* but together, after so many bytes, they are */
     MEASURED_VALID_MS = 20,   /* for larger ones; another program may fill the disk */
-    LAST_RESERVE_SHARE = 8,   /* the part of the reserve that BATCH_DECIDES leaves */
+    LAST_RESERVE_SHARE = 8,   /* the part of the reserve that BATCH_DECIDES and tiny files leave */
     SHORT_RESERVES = 3,       /* see space_is_short() */
 };
 
@@ -188,6 +188,26 @@ static uint64_t reserve_on(const struct ledger *ledger, const struct statvfs *di
                    rocks_workspace(disk_now->f_blocks * disk_now->f_frsize));
 }
 
+/* The reserve file is a part of the reserve, so it counts as free. But new data must neither get the
+ * space that the file has lent out, nor leave the database with that file alone. */
+static uint64_t room_on(const struct ledger *ledger, const struct statvfs *disk_now)
+{
+    const struct reserve_file *file = ledger->store != NULL ? rocksdb_reserve(ledger->store) : NULL;
+    uint64_t left = disk_now->f_bavail * disk_now->f_frsize;
+    if (file == NULL)
+        return left;
+    uint64_t wanted = atomic_load(&file->wanted_bytes);
+    uint64_t total = left + atomic_load(&file->held_bytes);
+    return min_u64(total, 2 * (total - min_u64(total, wanted)));
+}
+
+uint64_t ledger_free_reserve(const struct ledger *ledger)
+{
+    const struct reserve_file *file = rocksdb_reserve(ledger->store);
+    uint64_t wanted = file != NULL ? atomic_load(&file->wanted_bytes) : 0;
+    return ledger->reserve - min_u64(wanted, ledger->reserve / 2);
+}
+
 void ledger_measure_room(struct ledger *ledger)
 {
     struct statvfs now;
@@ -196,7 +216,7 @@ void ledger_measure_room(struct ledger *ledger)
     ledger->room = UINT64_MAX;
     if (ledger->data == NULL || statvfs(ledger->data, &now) < 0)
         return;
-    ledger->room = now.f_bavail * now.f_frsize;
+    ledger->room = room_on(ledger, &now);
     ledger->reserve = reserve_on(ledger, &now);
 }
 
@@ -228,8 +248,19 @@ static size_t added_bytes(const struct batch *batch)
     return added;
 }
 
+/* BATCH_UNBLOCKS may take the free space, and then half of the reserve file. */
+static bool unblocking_fits(const struct ledger *ledger, size_t added)
+{
+    const struct reserve_file *file = rocksdb_reserve(ledger->store);
+    if (file == NULL || atomic_load(&file->wanted_bytes) == 0 || ledger->room >= ledger->reserve)
+        return ledger->room >= ledger->reserve / LAST_RESERVE_SHARE + added;
+    return reserve_file_free_beside(file) + atomic_load(&file->held_bytes) >=
+           atomic_load(&file->wanted_bytes) / 2 + added;
+}
+
 /* Does the batch add data that a full disk refuses? The reserve is for the node's own state, for
- * compaction and for the tombstones that make room again; small records may use half of it. */
+ * compaction and for the tombstones that make room again; small records may use half of it, and tiny
+ * ones most of it. */
 static bool too_much(struct ledger *ledger, const struct batch *batch)
 {
     size_t added = added_bytes(batch);
@@ -239,19 +270,22 @@ static bool too_much(struct ledger *ledger, const struct batch *batch)
             ledger_measure_room(ledger);
         return ledger->room < ledger->reserve;
     }
-    if (added <= TINY)
+    if (added <= TINY && batch->need != BATCH_UNBLOCKS &&
+        !(batch->need == BATCH_ADDS && batch->creates_file))
         return false;
     ledger->unmeasured += added;
     if ((added > SMALL && !is_recent) || ledger->unmeasured > UNMEASURED_MAX ||
         ledger->room < ledger->reserve + UNMEASURED_MAX)
         ledger_measure_room(ledger);
+    if (batch->need == BATCH_UNBLOCKS)
+        return !unblocking_fits(ledger, added);
     if (batch->need == BATCH_DECIDES)
         return ledger->room < ledger->reserve / LAST_RESERVE_SHARE + added;
     if (batch->need != BATCH_ADDS)
         return false;
     if (added > SMALL)
         return ledger->room < ledger->reserve + added;
-    return ledger->room < ledger->reserve / 2;
+    return ledger->room < ledger->reserve / (added > TINY ? 2 : LAST_RESERVE_SHARE);
 }
 
 /* ---- commits ---- */
@@ -525,8 +559,8 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
         event.room_size = (uint64_t)memory.totalram * memory.mem_unit;
         event.room_free = (uint64_t)memory.freeram * memory.mem_unit;
     } else if (ledger->data != NULL && statvfs(ledger->data, &disk_now) == 0) {
-        uint64_t used = (disk_now.f_blocks - disk_now.f_bfree) * disk_now.f_frsize;
-        uint64_t left = disk_now.f_bavail * disk_now.f_frsize;
+        uint64_t size = (disk_now.f_blocks - disk_now.f_bfree + disk_now.f_bavail) * disk_now.f_frsize;
+        uint64_t left = min_u64(size, room_on(ledger, &disk_now)), used = size - left;
         /* A check's temporary file must not make snapshots expire. */
         uint64_t scratch = min_u64(used, scratch_jobs_disk_bytes(ledger->driver));
         event.room_free = left + scratch - min_u64(left + scratch, reserve_on(ledger, &disk_now));

@@ -57,6 +57,8 @@ void ledger_names_free(struct ledger *ledger);
 void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
 /* The same, unless the last measurement is recent and has found ample space. */
 void ledger_refresh_room(struct ledger *ledger);
+/* Returns the part of the reserve that must be free beside the reserve file. */
+uint64_t ledger_free_reserve(const struct ledger *ledger);
 
 /* ledger_bodies.c */
 /* Returns false if the change certainly needs no translation (io/disks/sharing.h). */

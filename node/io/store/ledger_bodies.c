@@ -115,7 +115,7 @@ static bool allow_packs(struct ledger *ledger, bool is_asked)
         return false;
     if (ledger->reserve == 0)
         ledger_measure_room(ledger);
-    packs_allow(ledger->bodies.packs, core_id(core), ledger->reserve);
+    packs_allow(ledger->bodies.packs, core_id(core), ledger_free_reserve(ledger));
     return true;
 }
 

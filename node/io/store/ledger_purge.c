@@ -14,6 +14,7 @@
 #include "io/store/garbage.h"
 #include "io/store/ledger.h"
 #include "io/store/markers.h"
+#include "io/store/reserve_file.h"
 #include "io/store/stores.h"
 
 enum {
@@ -178,6 +179,8 @@ void ledger_reclaim_if_due(struct ledger *ledger)
     ledger->reclaim_at_ms = now_ms + RECLAIM_CHECK_MS;
     ledger->table_bytes = rocksdb_table_bytes(ledger->store);
     ledger_measure_room(ledger);
+    if (reserve_file_can_grow(rocksdb_reserve(ledger->store)))
+        ledger_soil(ledger); /* the next sync fills it */
     struct garbage *garbage = rocksdb_garbage(ledger->store);
     struct batch keys = {0};
     uint64_t available = ledger->room - min_u64(ledger->room, ledger->reserve);

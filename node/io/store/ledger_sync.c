@@ -4,6 +4,8 @@
  * Enters from io/store/ledger.c; leaves to the store, and to io/store/ledger.c with commits that
  * are done. */
 #include "io/store/ledger.h"
+#include "io/store/reserve_file.h"
+#include "io/store/stores.h"
 
 #include <stdlib.h>
 
@@ -55,6 +57,20 @@ void ledger_sync_release(struct ledger *ledger)
     }
 }
 
+/* No durable commit succeeds while the start file cannot be written. */
+static int write_start_file(struct ledger *ledger)
+{
+    struct reserve_file *reserve = rocksdb_reserve(ledger->store);
+    int status = start_file_write(&ledger->start, ledger->start_bytes);
+    if (status != -ENOSPC || reserve == NULL)
+        return status;
+    reserve_file_borrow(reserve, LOAN_ALL);
+    status = start_file_write(&ledger->start, ledger->start_bytes);
+    reserve_file_end_loan(reserve);
+    reserve_file_fill(reserve, false);
+    return status;
+}
+
 static void on_work(uv_work_t *work)
 {
     struct ledger *ledger = container_of(work, struct ledger, work);
@@ -62,7 +78,7 @@ static void on_work(uv_work_t *work)
     ledger->sync_status =
         ledger->sync_log ? ops->sync_log(ledger->store) : ops->sync(ledger->store);
     if (ledger->sync_status == 0 && ledger->start_bytes != NULL)
-        ledger->sync_status = start_file_write(&ledger->start, ledger->start_bytes);
+        ledger->sync_status = write_start_file(ledger);
     if (ledger->sync_status == 0)
         ledger_device_try(ledger);
 }

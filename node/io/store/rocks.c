@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "io/recovery/database_files.h"
 #include "io/recovery/log_mark.h"
+#include "io/store/rocks_space.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -353,13 +354,25 @@ static int probe_disk(const struct rocks *rocks)
     return status;
 }
 
-/* After a failed write RocksDB takes no more until it is closed and opened again. */
+/* After a failed write RocksDB takes no more until it is closed and opened again. On a full disk,
+ * the first attempt is made whatever the probe says: closing deletes the output of the compaction
+ * that may have filled the disk. */
 static int mend(struct rocks *rocks)
 {
     if (monotonic_ms() < atomic_load(&rocks->mend_at_ms))
         return atomic_load(&rocks->mend_status); /* readers would wait for one more vain attempt */
-    int status = probe_disk(rocks);
-    return status == 0 ? reopen(rocks) : status;
+    int status = -ENOSPC;
+    bool is_first = atomic_load(&rocks->mend_status) == 0;
+    for (enum reserve_loan loan = LOAN_HALF; loan <= LOAN_ALL; loan++) {
+        rocks_space_borrow(rocks, loan);
+        status = probe_disk(rocks);
+        if (status == 0 || (status == -ENOSPC && is_first && loan == LOAN_ALL))
+            status = reopen(rocks);
+        rocks_space_return(rocks);
+        if (status != -ENOSPC && status != -EDQUOT)
+            break;
+    }
+    return status;
 }
 
 int rocks_commit(struct rocks *rocks, rocksdb_writebatch_t *batch)

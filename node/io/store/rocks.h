@@ -11,6 +11,7 @@
 #include "io/store/cache_budget.h"
 #include "io/store/log_sync.h"
 #include "io/store/markers.h"
+#include "io/store/reserve_file.h"
 #include "base/base.h"
 
 /* One family a space, and one for the names of value files: (space, key) -> reference. */
@@ -45,6 +46,7 @@ struct rocks {
     struct log_sync logs;
     struct markers markers;
     atomic_bool purge_cancelled; /* see rocks_purge_cancel() */
+    struct reserve_file *reserve; /* the opener's; NULL: none */
 };
 
 const char *rocks_family_name(size_t family);

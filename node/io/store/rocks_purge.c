@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "io/store/rocks_space.h"
 #include "io/store/value_files.h"
 
 enum {
@@ -339,14 +340,10 @@ static int wait_for_deletion(struct rocks *rocks, struct numbers *logs)
     return status;
 }
 
-int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t count)
+static int purge(struct rocks *rocks, size_t family, struct slice *keys, size_t count)
 {
     struct numbers logs = {0};
-    if (atomic_load(&rocks->purge_cancelled))
-        return -ESHUTDOWN;
-    int status = rocks_recover(rocks);
-    if (status == 0)
-        status = rocks_read_begin(rocks);
+    int status = rocks_read_begin(rocks);
     if (status < 0)
         return status;
     status = list_files(rocks, ".log", &logs);
@@ -360,6 +357,26 @@ int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t c
     rocks_read_end(rocks);
     numbers_free(&logs);
     return status;
+}
+
+int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t count)
+{
+    if (atomic_load(&rocks->purge_cancelled))
+        return -ESHUTDOWN;
+    int status = rocks_recover(rocks);
+    if (status < 0)
+        return status;
+    if (!rocks_space_is_short(rocks))
+        return purge(rocks, family, keys, count);
+    for (enum reserve_loan loan = LOAN_HALF;; loan = LOAN_ALL) {
+        rocks_space_borrow(rocks, loan);
+        status = rocks_recover(rocks);
+        if (status == 0)
+            status = purge(rocks, family, keys, count);
+        rocks_space_return(rocks);
+        if (loan == LOAN_ALL || (status != -ENOSPC && status != -EBUSY))
+            return status;
+    }
 }
 
 int rocks_compact_range(struct rocks *rocks, size_t family, struct slice first, struct slice last)

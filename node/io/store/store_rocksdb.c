@@ -294,6 +294,11 @@ int rocksdb_listing_compact(struct toystore_store *store, struct slice first, st
     return rocks_compact_range(&rocksdb_of(store)->rocks, TOYSTORE_LISTING, first, last);
 }
 
+struct reserve_file *rocksdb_reserve(struct toystore_store *store)
+{
+    return store->ops == &store_rocksdb ? &rocksdb_of(store)->reserve : NULL;
+}
+
 uint64_t rocksdb_table_bytes(struct toystore_store *store)
 {
     return rocks_table_bytes(&rocksdb_of(store)->rocks);

@@ -22,6 +22,7 @@ enum { TAG_INLINE = 0, TAG_FILE = 1 };
 struct rocksdb_store {
     struct toystore_store store; /* first: what the caller holds */
     struct rocks rocks;
+    struct reserve_file reserve;
     struct value_files files;
     atomic_bool is_mark_due; /* VALUES_MARK may not cover every committed value file */
     /* The number of this run's first value file, plus those that were committed or unstaged. Unless

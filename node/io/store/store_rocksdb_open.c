@@ -17,6 +17,7 @@
 #include "io/recovery/log_mark.h"
 #include "io/recovery/quarantine.h"
 #include "io/recovery/wal_repair.h"
+#include "io/store/rocks_space.h"
 #include "io/store/store_rocksdb.h"
 #include "io/recovery/sst_repair.h"
 
@@ -286,6 +287,7 @@ void rocksdb_store_resize(struct rocksdb_store *self)
     atomic_store(&self->cache.limit, sizes.record_bytes);
     if (table_bytes != 0) /* 0 may mean that the database is being reopened */
         rocks_resize(&self->rocks, table_bytes);
+    rocks_space_fit(&self->rocks, table_bytes);
 }
 
 int rocksdb_store_open(const char *directory, char *error, size_t error_size,
@@ -298,6 +300,7 @@ int rocksdb_store_open(const char *directory, char *error, size_t error_size,
     int status = rocksdb_take_lock(directory, &self->lock_fd, error, error_size);
     if (status < 0)
         goto free_self;
+    reserve_file_open(&self->reserve, directory);
     snprintf(database, sizeof database, "%s/db", directory);
     snprintf(values_mark, sizeof values_mark, "%s/values" VALUES_MARK, directory);
     bool is_foreign = !log_mark_restore(database, values_mark);
@@ -316,6 +319,7 @@ int rocksdb_store_open(const char *directory, char *error, size_t error_size,
     if (is_foreign)
         unlink(values_mark);
     self->settled_files = self->files.next;
+    self->rocks.reserve = &self->reserve;
     rocksdb_store_resize(self);
     *ret_store = &self->store;
     return 0;
@@ -323,6 +327,7 @@ int rocksdb_store_open(const char *directory, char *error, size_t error_size,
 close_parts:
     rocksdb_close_parts(self);
 release_lock:
+    reserve_file_close(&self->reserve);
     lock_file_release(&self->lock_fd);
 free_self:
     free(self);
@@ -368,6 +373,7 @@ void rocksdb_store_close(struct toystore_store *store)
     rocksdb_close_parts(self);
     if (is_clean)
         clean_stop_write(dirname(directory), &note);
+    reserve_file_close(&self->reserve);
     lock_file_release(&self->lock_fd);
     record_cache_clear(&self->cache);
     fetch_table_free(&self->fetches);

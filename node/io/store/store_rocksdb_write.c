@@ -2,6 +2,7 @@
  * files. */
 #include "io/store/store_rocksdb.h"
 #include "base/record_delta.h"
+#include "io/store/rocks_space.h"
 
 #include <stdlib.h>
 
@@ -122,6 +123,12 @@ int rocksdb_store_stage(struct toystore_store *store, const struct toystore_byte
     struct slice slices[2] = {slice_from(parts[0]), slice_from(parts[1])};
     struct value_reference reference;
     int status = value_files_write(&self->files, slices, &reference);
+    /* The ledger refuses new data long before the disk does, so a deletion needs this file. */
+    if (file_status(status) == -ENOSPC) {
+        rocks_space_borrow(&self->rocks, LOAN_ALL);
+        status = value_files_write(&self->files, slices, &reference);
+        rocks_space_return(&self->rocks);
+    }
     if (status == 0)
         *ret_staged =
             (struct toystore_staged){reference.number, reference.size, reference.checksum};

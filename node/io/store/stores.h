@@ -52,6 +52,8 @@ struct garbage *rocksdb_garbage(struct toystore_store *store);
 /* Of store_rocksdb: see markers.h, and rocks_compact_range() for TOYSTORE_LISTING. */
 struct markers *rocksdb_markers(struct toystore_store *store);
 int rocksdb_listing_compact(struct toystore_store *store, struct slice first, struct slice last);
+/* Returns NULL for any other store. */
+struct reserve_file *rocksdb_reserve(struct toystore_store *store);
 uint64_t rocksdb_table_bytes(struct toystore_store *store);
 /* When a record that mostly repeats its previous value is written as a delta (base/record_delta.h).
  * Programs that speak only protocol version 4 cannot read such a record. */

@@ -46,7 +46,7 @@ grep -q "No space left" "$work/said" || fail "no ENOSPC with a full witness and 
 rm "$work/expected/late$attempt"
 verify_all 1
 
-# Without any space on the witness, a deletion works or fails with ENOSPC, but it never times out.
+# Without any space on the witness, a deletion still works.
 for n in $(seq 5); do write_or_fail "doomed$n" 0; done
 rm "$work"/expected/doomed*
 rm "$m/doomed1" || fail "a full witness prevents a deletion"
@@ -57,8 +57,7 @@ for n in $(seq 5000); do
 done
 grep -qi "space\|full" "$work/said" || fail "no ENOSPC without any space on the witness: $(cat "$work/said")"
 for n in 2 3 4 5; do
-    { rm "$m/doomed$n" && sync "$m"; } 2>"$work/said" || grep -q "No space left" "$work/said" ||
-        fail "a deletion: $(cat "$work/said")"
+    { rm "$m/doomed$n" && sync "$m"; } 2>"$work/said" || fail "a deletion: $(cat "$work/said")"
 done
 warning_raised 1 witness_full
 rm "$work/d3/filler"

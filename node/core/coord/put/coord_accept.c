@@ -5,6 +5,7 @@
 #include "core/coord/stand_in.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
+#include "core/replica/full_replica.h"
 #include "core/replica/hint.h"
 #include "core/replica/unsettled.h"
 #include "core/rpc/rpc_delta.h"
@@ -143,6 +144,12 @@ bool put_own_accept(struct core *core, struct coord_put *put, struct replica_wor
     uint32_t asked = put_targets(core, put, QUORUM_ACCEPT);
     const struct electorate *electorate = &put->call.tally.electorate;
     put->others = asked & ~put_self(core, put);
+    if (full_replica_must_accept(core, &(struct accept_facts){.partition = put->call.partition,
+                                                              .electorate = electorate,
+                                                              .version = &record->reg.version,
+                                                              .on_behalf = accept_for(put, record),
+                                                              .is_own = true}))
+        work->batch.need = BATCH_UNBLOCKS;
     pack_accept_delta(core, put, work->entry.record);
     uint32_t hinted = electorate_all(electorate) & ~asked;
     for (unsigned i = 0; i < electorate->member_count; i++)
@@ -204,6 +211,21 @@ static void note_chosen_for_snapshots(struct core *core, struct coord_put *put)
     tell_settled(core, put, pairs ? put_self(core, put) : put->call.good);
 }
 
+/* A full replica has missed the put, and may lack it for long. If the others note that it was
+ * chosen, one of them can fail, and a get still need not copy the record to the full one. Returns
+ * true if they have been told. */
+static bool note_chosen_beside_full(struct core *core, struct coord_put *put)
+{
+    const struct electorate *electorate = &put->call.tally.electorate;
+    uint32_t missed = electorate_all(electorate) & ~put->call.good;
+    if (!put->chosen || missed == 0 || (missed & full_replicas(core, electorate)) == 0 ||
+        settled_needed(core, put) ||
+        view_of(core, put->call.partition).newest != put->call.view.newest)
+        return false;
+    tell_settled(core, put, put->call.good);
+    return true;
+}
+
 static void reached(struct core *core, struct coord_put *put)
 {
     if (put->proving) {
@@ -257,7 +279,8 @@ static void check_stragglers(struct core *core, struct coord_put *put)
     if (quorum_pending(&put->call))
         return;
     quorum_hint(core, &put->call, put->call.failed & ~put_self(core, put));
-    note_chosen_for_snapshots(core, put);
+    if (!note_chosen_beside_full(core, put))
+        note_chosen_for_snapshots(core, put);
     put_move(core, put, PUT_DONE);
 }
 

@@ -4,6 +4,7 @@
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/put/coord_put.h"
+#include "core/replica/full_replica.h"
 #include "core/replica/audited.h"
 #include "rules/shown_sibling.h"
 
@@ -185,6 +186,31 @@ static void judge_round(struct core *core, struct coord_put *put, bool chosen,
     }
 }
 
+/* Returns true if the settled record has no quorum unless it is copied to a full replica. That
+ * replica would take it from its reserve, which is for the gets and puts of deletions. */
+static bool needs_copy_on_full(const struct core *core, const struct coord_put *put)
+{
+    const struct tally *tally = &put->call.tally;
+    const struct record *record = &put->judgement.record;
+    uint32_t lacking = full_replicas(core, &tally->electorate) & ~tally->electorate.witnesses;
+    for (unsigned i = 0; i < tally->electorate.member_count && lacking != 0; i++) {
+        const struct record *vote = tally->votes[i].record;
+        if (vote != NULL && vote->has_register &&
+            op_id_equal(&vote->reg.version.op, &record->reg.version.op))
+            lacking &= ~(1U << i);
+    }
+    if (lacking == 0 || !record->has_register || key_is_internal(put->call.key))
+        return false;
+    uint32_t reachable = electorate_reachable(core, put->call.partition, &tally->electorate);
+    if (electorate_has(&tally->electorate, reachable & ~lacking, QUORUM_ACCEPT))
+        return false;
+    struct buf bytes = {0};
+    record_encode(&bytes, record);
+    bool is_tiny = bytes.size <= TINY_RECORD_MAX;
+    buf_free(&bytes);
+    return !is_tiny;
+}
+
 /* Accepts the base again. With `admits`, it also enters the snapshots as a sloppy put shows it. */
 static void settle_round(struct core *core, struct coord_put *put, bool admits)
 {
@@ -202,6 +228,10 @@ static void settle_round(struct core *core, struct coord_put *put, bool admits)
         put->admitted = put->admitted || ready;
         put_judged(core, put);
         put_move(core, put, ready ? PUT_ADOPT : PUT_COPY);
+        return;
+    }
+    if (put->kind == TASK_SETTLE && needs_copy_on_full(core, put)) { /* no client waits for it */
+        put_answer(core, put, TOYSTORE_NO_SPACE);
         return;
     }
     if (put->call.tally.base.has_register) {
