@@ -183,23 +183,27 @@ static bool is_recent(const struct core *core, const struct torn_file *file)
     return file->version.time_us + core->snapshot_clock.offset_us >= file->cut.since_us;
 }
 
+/* Adds the chunks of a page. Returns false if that is malformed. */
+static bool take_part(struct torn_file *file, struct slice value)
+{
+    struct slice extents;
+    return !part_at(file, file->at).is_page ||
+           (page_cursor_enter(&file->cursor, value, &extents) == 0 && add_chunks(file, extents, 0));
+}
+
 static void part_on_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct torn_file *file = torn_search_file(core);
     bool is_read = result->status == TOYSTORE_OK && result->version_count == 1;
-    struct slice extents;
     (void)handle;
     if (!is_read && result->status != TOYSTORE_IO && result->status != TOYSTORE_NOT_FOUND) {
         conclude(core, TORN_FAILED);
     } else if (!is_read && !file->is_listed) {
         go_on(core, VISIT_COPIES);
-    } else if (is_read && part_at(file, file->at).is_page &&
-               (page_cursor_enter(&file->cursor, slice_public(result->versions[0].value),
-                                  &extents) != 0 ||
-                !add_chunks(file, extents, 0))) {
+    } else if ((is_read && !take_part(file, slice_public(result->versions[0].value))) ||
+               /* Only a wrong clock makes a torn file seem old, and its first part then decides. */
+               (!file->is_listed && !is_recent(core, file))) {
         conclude(core, TORN_NOT);
-    } else if (!file->is_listed && !is_recent(core, file)) {
-        conclude(core, TORN_NOT); /* only a wrong clock could explain a later part's damage */
     } else {
         file->at += sizeof(struct torn_part);
         torn_search_on_progress(core);

@@ -30,7 +30,7 @@ backup 1 || die "the first backup"
 
 echo "a snapshot has the torn version"
 write torn
-sleep 600 <"$work/m/d/torn" &
+sleep 600 3<"$work/m/d/torn" &
 holder=$!
 tear 1
 start

@@ -7,11 +7,12 @@
 /* A count has one such task at a time, so a request carries only the count's handle. */
 static struct sum_task *task_of(const struct coord_sum *sum, enum sum_task_kind kind)
 {
+    struct sum_task *found = NULL;
     LIST_ITEMS (struct sum_task, task, &sum->census.tasks, link)
         if (task->kind == kind && task->reply == NULL)
-            return task;
-    assert(!"a request without its task");
-    return NULL;
+            found = task;
+    assert(found != NULL);
+    return found;
 }
 
 static void take_names(struct sum_task *task, const struct toystore_result *result)
