@@ -16,6 +16,12 @@ static struct layout layout = {.number = 1};
 static bool chosen; /* the leader knows it */
 static unsigned settles;
 
+/* No repair is running. */
+void round_tick(struct core *core)
+{
+    (void)core;
+}
+
 const struct layout *view_oldest(const struct core *core)
 {
     (void)core;

@@ -16,7 +16,7 @@ static void assert_only_wrong(const char *name, const char *offset)
 
 static void assert_none_wrong(void)
 {
-    const json_t *warning;
+    const json_t *warning = NULL;
     judge();
     assert_int_equal(count_warnings("clock_wrong", &warning), 0);
 }
@@ -42,7 +42,7 @@ static void a_node_is_ahead_or_behind(void **state)
 static void mounts_do_not_outvote_the_nodes(void **state)
 {
     (void)state;
-    const json_t *warning;
+    const json_t *warning = NULL;
     judged_start(1, 0);
     unsigned first = cluster_join_client(), second = cluster_join_client();
     becomes_well();
