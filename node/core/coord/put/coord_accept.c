@@ -212,14 +212,14 @@ static void note_chosen_for_snapshots(struct core *core, struct coord_put *put)
 }
 
 /* A full replica has missed the put, and may lack it for long. If the others note that it was
- * chosen, one of them can fail, and a get still need not copy the record to the full one. Returns
- * true if they have been told. */
+ * chosen, one of them can fail, and a get still need not copy the record to the full one. A tiny
+ * record is cheap to copy. Returns true if they have been told. */
 static bool note_chosen_beside_full(struct core *core, struct coord_put *put)
 {
     const struct electorate *electorate = &put->call.tally.electorate;
     uint32_t missed = electorate_all(electorate) & ~put->call.good;
-    if (!put->chosen || missed == 0 || (missed & full_replicas(core, electorate)) == 0 ||
-        settled_needed(core, put) ||
+    if (!put->chosen || missed == 0 || blob_slice(put->record).size <= TINY_RECORD_MAX ||
+        (missed & full_replicas(core, electorate)) == 0 || settled_needed(core, put) ||
         view_of(core, put->call.partition).newest != put->call.view.newest)
         return false;
     tell_settled(core, put, put->call.good);
