@@ -54,8 +54,6 @@ size_t chunks_send_window(struct fs *fs);
 /* Notes that a job whose work grows with the file has advanced: an upload, a sync, or the reading
  * or rewriting of its pages. Deadlines count from then. Files may share such a note. */
 void chunks_note_progress(struct fs *fs, const struct toystore_op *file);
-/* In place of a file: any listing that is passing deleted names. */
-#define PROGRESS_OF_LISTINGS (&(const struct toystore_op){.sequence = 0})
 uint64_t chunks_progress_ns(const struct fs *fs, const struct toystore_op *file);
 
 /* How a file's new chunks are stored. LAYOUT_DEFAULT makes copies, but shares any chunk. */

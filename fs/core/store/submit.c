@@ -2,7 +2,6 @@
  * like any other, so that no state machine has two ways to go on.
  *
  * Enters from every request of the file layer; leaves to the store_face. */
-#include "fs/core/chunks/segments.h"
 #include "fs/core/store/delegation.h"
 #include "fs/core/store/leftovers.h"
 #include "fs/core/store/prefetch.h"
@@ -45,7 +44,6 @@ static bool continues_listing(struct submission *submission, const struct toysto
         return false;
     submission->copy->after = result->entries[0].cookie;
     submission->until_ns = fs_now_ns(fs) + (uint64_t)fs->config.timeout_ms * 1000000;
-    chunks_note_progress(fs, PROGRESS_OF_LISTINGS);
     fs->face.after(fs->face.arg, 0, try_again, submission);
     return true;
 }
