@@ -95,7 +95,9 @@ static void get_on_base_read(void *arg, int error, const struct seen *seen)
 uint64_t fs_progress_ns(struct fs *fs, uint64_t node)
 {
     const struct inode *inode = inode_get(fs, node);
-    return inode && inode->content ? chunks_progress_ns(fs, &inode->content->file) : 0;
+    /* A request on a directory may wait for a listing that is passing deleted names. */
+    return inode && inode->content ? chunks_progress_ns(fs, &inode->content->file)
+                                   : fs->store.listed_ns;
 }
 
 void fs_node_path(struct fs *fs, uint64_t node, struct buf *out)

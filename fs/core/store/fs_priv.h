@@ -142,6 +142,7 @@ struct fs {
         size_t under_way;   /* requests at the store */
         size_t pauses;      /* operations in fs_pause() */
         uint64_t heard_ns;  /* when it has answered one, or got the first of these */
+        uint64_t listed_ns; /* when a listing has last advanced among deleted names */
         uint64_t now_ns;    /* as fs_now_ns said last */
         uint64_t majority_asked_ns, majority_ns; /* when one was looked for, and was there */
     } store;

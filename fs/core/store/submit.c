@@ -44,6 +44,7 @@ static bool continues_listing(struct submission *submission, const struct toysto
         return false;
     submission->copy->after = result->entries[0].cookie;
     submission->until_ns = fs_now_ns(fs) + (uint64_t)fs->config.timeout_ms * 1000000;
+    fs->store.listed_ns = fs_clock_ns(fs);
     fs->face.after(fs->face.arg, 0, try_again, submission);
     return true;
 }
