@@ -88,14 +88,15 @@ static int complain_of_output(const struct tar_output *output)
  * user may have forgotten --index. Returns 0 or a negative errno. */
 static int keep_archive_of_chain(struct tar_output *output)
 {
-    static const char suffix[] = ".replaced";
+    char *kept;
     if (output->temporary == NULL || !chain_may_need(output->file))
         return 0;
-    if (tar_output_move_aside(output, suffix) == 0)
+    if (tar_output_move_aside(output, &kept) == 0)
         client_say("warning: %s: a chain of incremental backups may need the former archive, so it "
-                   "is kept as %s%s; rename it back to continue that chain with --index, or else "
+                   "is kept as %s; rename it back to continue that chain with --index, or else "
                    "delete it",
-                   quote_name(output->file), quote_name(output->path.name), suffix);
+                   quote_name(output->file), quote_name(kept));
+    free(kept);
     return output->error;
 }
 

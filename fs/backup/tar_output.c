@@ -269,12 +269,19 @@ int tar_output_end(struct tar_output *output)
     return output->error;
 }
 
-int tar_output_move_aside(struct tar_output *output, const char *suffix)
+int tar_output_move_aside(struct tar_output *output, char **ret_name)
 {
     const struct trusted_entry *path = &output->path;
-    char *name = base_format("%s%s", path->name, suffix);
-    output->error = renameat(path->directory, path->name, path->directory, name) == 0 ? 0 : -errno;
-    free(name);
+    struct stat st;
+    char *name = base_format("%s.replaced", path->name);
+    for (unsigned n = 2; fstatat(path->directory, name, &st, AT_SYMLINK_NOFOLLOW) == 0; n++) {
+        free(name);
+        name = base_format("%s.replaced.%u", path->name, n);
+    }
+    bool is_moved =
+        errno == ENOENT && renameat(path->directory, path->name, path->directory, name) == 0;
+    output->error = is_moved ? 0 : -errno;
+    *ret_name = name;
     return output->error;
 }
 

@@ -45,8 +45,9 @@ bool tar_output_is_piped(const struct tar_output *output);
 /* Writes the end-of-archive marker and the checksum, pads the archive, and syncs the file. The
  * reader of a pipe may leave once it has read the marker. */
 int tar_output_end(struct tar_output *output);
-/* After tar_output_end(), for a regular file: appends `suffix` to the name of the older file. */
-int tar_output_move_aside(struct tar_output *output, const char *suffix);
+/* After tar_output_end(), for a regular file: renames the older file to the first unused one of
+ * NAME.replaced, NAME.replaced.2 and so on. The caller frees *ret_name, also after an error. */
+int tar_output_move_aside(struct tar_output *output, char **ret_name);
 /* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */
 int tar_output_publish(struct tar_output *output, const char *suffix);
 /* Closes the output, and removes the temporary file unless it has been published. */

@@ -56,6 +56,8 @@ for n in 1 2 4; do
     mv "a/$n.tar.replaced" "a/$n.tar" || fail "the archive of the chain is not kept"
 done
 exits 0 "" backup single.tar t
+for n in 1 2; do cp "a/$n.tar" twice.tar && exits 0 "kept as twice.tar.replaced" backup twice.tar t; done
+cat twice.tar.replaced twice.tar.replaced.2 | cmp - <(cat a/1.tar a/2.tar) || fail "a kept archive is overwritten"
 diff -r a a.before || fail "a refused backup has changed the chain"
 mkdir again && cp b/1.tar again/1.tar && cp b/2.tar again/2.tar
 exits 0 "" backup again/1.tar t --index again/index
