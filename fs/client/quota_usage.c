@@ -39,12 +39,23 @@ bool usage_ask(struct remote *remote, const struct quota_item *item,
     return is_alive;
 }
 
+static void gather_on_reply(void *arg, const struct toystore_result *result)
+{
+    *(bool *)arg = result->status == TOYSTORE_OK;
+}
+
 bool usage_gather(struct store_client *client)
 {
-    struct quota_usage unused;
-    return !cluster_allows(client, PROTOCOL_GATHERED_USAGE) ||
-           usage_ask(client->remote, &(struct quota_item){.prefix = slice_str("")},
-                     (struct use_aged_request){.action = USE_GATHER}, &unused);
+    char key[PART_KEY_SIZE_MAX];
+    struct buf value = {0};
+    struct toystore_request gather =
+        quota_request(&(struct quota_item){.prefix = slice_str("")},
+                      (struct use_aged_request){.action = USE_GATHER}, key, &value);
+    bool is_complete = false;
+    if (cluster_allows(client, PROTOCOL_GATHERED_USAGE))
+        remote_call(client->remote, &gather, gather_on_reply, &is_complete);
+    buf_free(&value);
+    return is_complete;
 }
 
 const char *usage_describe(const struct quota_usage *usage)

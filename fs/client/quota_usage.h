@@ -19,8 +19,8 @@ struct quota_usage {
  * false if the connection is lost. */
 bool usage_ask(struct remote *remote, const struct quota_item *item,
                struct use_aged_request request, struct quota_usage *ret);
-/* Has all members read the list of quotas and report their changes, if the cluster supports that.
- * Returns false if the connection is lost. */
+/* Has all members read the list of quotas and report their changes. Returns true if all have, and
+ * false if one is silent or too old, or if the connection is lost. */
 bool usage_gather(struct store_client *client);
 /* The callback of a quota_request() whose argument is a `struct quota_usage`. */
 toystore_done_fn usage_on_reply;

@@ -142,8 +142,7 @@ static void await_first_count(struct store_client *client, const struct quota_ed
     struct use_aged_request request = {.action = USE_SHOW, .unreported_ms = edit->is_new};
     struct quota_usage usage;
     struct store_face face = remote_face(client->remote);
-    if (!usage_gather(client)) /* so that the count begins after all writers know the quota */
-        return;
+    usage_gather(client); /* so that the count begins after the writers know the quota */
     uint64_t end_ms = face.now_ns(face.arg) / 1000000 + FIRST_COUNT_WAIT_MS;
     bool is_first = false;
     for (unsigned pause_ms = 2;; pause_ms = (unsigned)min_u64(2ULL * pause_ms, POLL_MAX_MS)) {

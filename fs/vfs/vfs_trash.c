@@ -16,7 +16,8 @@ void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg)
 /* ---- vfs_check_removable() ---- */
 
 static const char has_versions[] =
-    "this S3 bucket has object versions, which may be locked; delete them through S3 first";
+    "this S3 bucket has object versions, which may be locked; delete them through S3 first, "
+    "under a name that S3 serves";
 
 static void check_on_checked(void *arg, int error)
 {

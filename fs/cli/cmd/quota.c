@@ -32,13 +32,26 @@ static void use_on_sums(void *arg, const struct toystore_result *result)
                                                : toystore_status_meaning(result->status));
 }
 
-/* An older counter has no stored usage, and an older command reports none of its changes. */
-static bool use_of(struct cli *cli, const struct quota_item *item, struct quota_usage *ret)
+/* If a member has not reported, the stored usage may lack its last changes, so a small directory is
+ * counted instead. An older counter has no stored usage at all. */
+static bool use_of(struct cli *cli, const struct quota_item *item, bool is_gathered,
+                   struct quota_usage *ret)
 {
+    enum { COUNTED_FILES_MAX = 100000 };
+    struct quota_usage counted = {.state = USAGE_UNKNOWN};
     *ret = (struct quota_usage){.state = USAGE_UNKNOWN};
     if (!cluster_allows(&cli->client, PROTOCOL_STORED_USAGE))
         return usage_count(cli->client.remote, item->prefix, 0, use_on_sums, ret);
-    return usage_ask(cli->client.remote, item, (struct use_aged_request){.action = USE_SHOW}, ret);
+    if (!usage_ask(cli->client.remote, item, (struct use_aged_request){.action = USE_SHOW}, ret))
+        return false;
+    if (is_gathered || ret->state != USAGE_KNOWN || ret->files > COUNTED_FILES_MAX)
+        return true;
+    bool is_alive = usage_count(cli->client.remote, item->prefix, 0, use_on_sums, &counted);
+    if (counted.state == USAGE_KNOWN) {
+        ret->bytes = counted.bytes;
+        ret->files = counted.files;
+    }
+    return is_alive;
 }
 
 static void print_number(uint64_t number, bool known)
@@ -83,7 +96,8 @@ static int show(struct cli *cli, const struct stored_quotas *list, const struct 
 {
     json_t *all = json_array();
     size_t shown = 0;
-    bool alive = list->count == 0 || usage_gather(&cli->client);
+    bool alive = true;
+    bool is_gathered = list->count > 0 && usage_gather(&cli->client);
     int status = EXIT_DONE;
     for (size_t i = 0; alive && i < list->count; i++) {
         struct quota_item named = list->items[i];
@@ -93,7 +107,7 @@ static int show(struct cli *cli, const struct stored_quotas *list, const struct 
             continue;
         if (file != NULL)
             named.path = slice_str(path);
-        alive = use_of(cli, item, &use);
+        alive = use_of(cli, item, is_gathered, &use);
         if (!alive)
             break;
         bool is_known = use.state == USAGE_KNOWN;

@@ -40,3 +40,9 @@ rpc '\x94\x00\x01\xadCoordinatePut\x92\xa8photos/1\xa1x'
 uses $((3 * mib + 512)) "after CoordinatePut"
 ts 1 quota >/dev/null 2>"$work/said" || fail "the list of quotas"
 [ ! -s "$work/said" ] || fail "piped quota says: $(cat "$work/said")"
+
+# A mount that stops right after a write has not reported it.
+cp "$work/large" "$work/b/photos/frozen"
+kill -STOP "${pid_of[b]}"
+uses $((4 * mib + 512)) "beside a frozen mount"
+kill -CONT "${pid_of[b]}"

@@ -2,7 +2,7 @@
  * within 2 s, so that a usage which is read next includes them (PROTOCOL 15, "Reports").
  *
  * Normal path: one Gather request goes to each live member. The member flushes its file layer and
- * then its relay, and replies. A member that is silent, or whose counter is, is left out. */
+ * then its relay, and replies. If a member is dead or silent, the result is UNAVAILABLE. */
 #include "core/coord/coord_priv.h"
 #include "core/coord/usage/usage.h"
 #include "core/members/members.h"
@@ -18,6 +18,7 @@ enum {
 struct asking {
     ask_done_fn *done;
     uint64_t handle;
+    bool has_dead_member; /* which may have died before it reported */
 };
 
 struct quota_gathers {
@@ -60,10 +61,13 @@ static void gather_on_replies(struct core *core, uint64_t handle, const struct r
 {
     struct pool *asked = &core->coord->quota_gathers->asked;
     struct asking asking = *(struct asking *)pool_get(asked, handle);
-    (void)answers;
-    (void)count;
+    bool is_complete = !asking.has_dead_member;
+    for (size_t i = 0; i < count; i++)
+        is_complete = is_complete && answers[i].status == TOYSTORE_OK;
     pool_delete(asked, handle);
-    asking.done(core, asking.handle, &(struct toystore_result){.message = ""});
+    asking.done(core, asking.handle,
+                &(struct toystore_result){
+                    .status = is_complete ? TOYSTORE_OK : TOYSTORE_UNAVAILABLE, .message = ""});
 }
 
 void quota_gather(struct core *core, ask_done_fn *done, uint64_t handle)
@@ -78,12 +82,16 @@ void quota_gather(struct core *core, ask_done_fn *done, uint64_t handle)
         ask_refuse(core, done, handle, TOYSTORE_BUSY, "");
         return;
     }
-    *asking = (struct asking){done, handle};
+    *asking = (struct asking){.done = done, .handle = handle};
     node_id *ids = base_alloc(members_count(core) * sizeof *ids);
     size_t count = 0;
-    for (size_t i = 0; i < members_count(core); i++)
-        if (members_alive(core, members_at(core, i)->id))
-            ids[count++] = members_at(core, i)->id;
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (members_alive(core, member->id))
+            ids[count++] = member->id;
+        else if (member->state != TOYSTORE_LEFT)
+            asking->has_dead_member = true;
+    }
     members_call(core, ids, count, METHOD_GATHER, RPC_PARAMS(gather_request, {.asker = core->id}),
                  GATHER_TIMEOUT_MS, gather_on_replies, own);
     free(ids);

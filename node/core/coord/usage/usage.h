@@ -32,7 +32,8 @@ void quota_relay_refresh(struct core *core);
 typedef void quota_flushed_fn(struct core *core, uint64_t handle);
 void quota_relay_flush(struct core *core, quota_flushed_fn *done, uint64_t handle);
 
-/* Calls `done` once all live members have reported their changes, or have not answered in time. */
+/* Calls `done` with OK once all members have reported their changes, or with another status if one
+ * is dead or has not answered in time. */
 void quota_gather(struct core *core, ask_done_fn *done, uint64_t handle);
 /* Serves METHOD_GATHER. */
 void quota_gather_handle(struct core *core, const struct rpc_request *request);
