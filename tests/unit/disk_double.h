@@ -84,6 +84,13 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
     action->resume = resume;
 }
 
+/* These disks have no removed rows to pass. */
+void disk_scan_bounded(struct core *core, struct slice from, struct slice to, size_t limit,
+                       struct resume resume)
+{
+    disk_scan(core, TOYSTORE_LISTING, from, to, limit, resume);
+}
+
 /* These disks have no bodies: the body store's answer is that of a load that finds nothing. */
 static void disks_answer_body_checks(struct core *core)
 {
