@@ -7,6 +7,7 @@
 #include "core/lease/name_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
+#include "core/replica/full_replica.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/retained.h"
@@ -214,6 +215,14 @@ void forks_on_write(struct core *core, uint64_t time_us)
 }
 
 /* retire.c is the real one; who tells it to whom is not looked at here. */
+/* The other replicas of these tests always form a quorum. */
+bool full_replica_must_accept(const struct core *core, const struct accept_facts *accept)
+{
+    (void)core;
+    (void)accept;
+    return false;
+}
+
 void retire_tell_init(struct retire *retire)
 {
     (void)retire;
