@@ -45,8 +45,7 @@ static void install_version(struct loading *loading)
         content->base.image.attributes.mtime_ns != loading->next.image.attributes.mtime_ns)
         changes_restamp(&content->log, content->log.count, fs_wall_ns(content->fs));
     /* No fsync of the torn version may succeed in the empty one (PROTOCOL 18). */
-    if ((content->base.image.attributes.flags & FLAG_UNSYNCED) &&
-        (loading->next.image.attributes.flags & FLAG_EMPTIED)) {
+    if (torn_is_emptied(&content->base.image.attributes, &loading->next.image.attributes)) {
         content->failures++;
         content->failure = -EIO;
     }

@@ -379,8 +379,7 @@ void publish_record(struct publication *publication)
         publish_next(publication, PUBLISH_RENEW);
         return;
     }
-    publication->target.attributes.flags &=
-        ~(uint32_t)(FLAG_CLOSING | FLAG_UNSYNCED | FLAG_EMPTIED);
+    publication->target.attributes.flags &= ~(uint32_t)(FLAG_CLOSING | FLAG_UNSYNCED);
     if (publish_is_unsynced(publication))
         publication->target.attributes.flags |= FLAG_UNSYNCED;
     publication->made_from = made_from(base);

@@ -11,7 +11,6 @@
 #include "core/retire/in_use.h"
 #include "core/view/view.h"
 #include "rules/annex.h"
-#include "rules/content_version.h"
 #include "wire/file_names.h"
 
 #include <stdlib.h>
@@ -392,7 +391,8 @@ static void read_snapshot(struct core *core, struct operation *operation)
 /* ---- emptying ---- */
 
 /* A writer that has survived the power cut would continue in the empty file. If its mount is
- * cut off and unknown here, that mount finds FLAG_EMPTIED, and gives the writer an error. */
+ * cut off and unknown here, that mount notices it (torn_is_emptied()), and gives the writer an
+ * error. */
 static void open_on_answers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                             size_t count)
 {
@@ -438,9 +438,8 @@ static void put_empty(struct core *core, struct operation *operation)
                                    .durable = true,
                                    .strict = 1};
     put.attributes.size = put.attributes.rdev = 0; /* the latter has the bytes in holes */
-    put.attributes.flags = (put.attributes.flags & ~FLAG_UNSYNCED) | FLAG_EMPTIED;
+    put.attributes.flags &= ~FLAG_UNSYNCED;
     put.attributes.mtime_ns = put.attributes.ctime_ns = (int64_t)core_cluster_us(core) * 1000;
-    content_version_advance(&put.attributes);
     ask(core, &put, NULL, empty_on_put, 0);
     buf_free(&value);
 }
