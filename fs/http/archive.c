@@ -18,6 +18,8 @@ struct archive {
     struct walker *walker;
     const struct walk_step *step; /* the current entry; NULL while the walker is awaited */
     bool is_walker_counted;       /* a busy walker counts as one call of the exchange */
+    bool has_top_page;            /* the first page of the top directory has begun */
+    bool may_lack_entries;        /* it has needed another listing, or has missed an entry */
     bool ended;
 };
 
@@ -81,6 +83,7 @@ static void add_header(struct exchange *exchange, const struct vfs_result *file,
 
 static void step_end(struct exchange *exchange, int error)
 {
+    exchange->archive->may_lack_entries |= error == -ENOENT;
     exchange->broken = exchange->broken || (error < 0 && error != -ENOENT);
     exchange_wake(exchange);
 }
@@ -149,9 +152,13 @@ static bool take_entry(struct exchange *exchange)
     count_walker(exchange);
     if (step == NULL)
         return false;
+    if (step->failure != NULL || (step->event == WALK_ENTER && step->depth > 0) ||
+        (step->begins_page && archive->has_top_page) || step->is_empty)
+        archive->may_lack_entries = true;
+    archive->has_top_page |= step->begins_page;
     if (step->failure != NULL) {
         exchange->broken = step->failure->error != -ENOENT || step->depth == 0;
-    } else if (step->event == WALK_LEAVE && step->depth == 0) {
+    } else if (step->event == WALK_LEAVE && step->depth == 0 && archive->may_lack_entries) {
         vfs_stat(exchange_call(exchange), entry_path(archive), step_on_top_stat, exchange);
     } else if (step->event == WALK_END) {
         exchange->piece = blob_copy(slice_of(zeros, sizeof zeros));
