@@ -14,8 +14,7 @@ enum { NODES = 2, SCAN_MS = 1000, LIFE_KEYS = 1500, DAY_S = 86400 };
 static uint64_t scanned;
 static unsigned runner; /* the node that starts the automatic checks, and runs all others */
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
- */
+/* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
 void __real_scan_item_encode(struct buf *out, const struct scan_item *item);
 void __wrap_scan_item_encode(struct buf *out, const struct scan_item *item);
 
@@ -24,8 +23,7 @@ void __wrap_scan_item_encode(struct buf *out, const struct scan_item *item)
     scanned++;
     __real_scan_item_encode(out, item);
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
- */
+/* NOLINTEND(*-reserved-identifier) */
 
 static void configure(unsigned node, struct core_config *config)
 {

@@ -12,8 +12,7 @@ static const int64_t DAY_US = INT64_C(86400) * 1000000;
 static int64_t ahead_days;
 static unsigned made;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
- */
+/* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
 void __real_core_start(struct core *core, uint64_t now_us, int64_t wall_us, struct actions *out);
 void __wrap_core_start(struct core *core, uint64_t now_us, int64_t wall_us, struct actions *out);
 
@@ -22,8 +21,7 @@ void __wrap_core_start(struct core *core, uint64_t now_us, int64_t wall_us, stru
     session_date(core, wall_us);
     __real_core_start(core, now_us, wall_us, out);
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
- */
+/* NOLINTEND(*-reserved-identifier) */
 
 static void start(void)
 {
