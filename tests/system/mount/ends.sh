@@ -72,7 +72,7 @@ refused 32 "below the mount point" "$m" --data "$m/data"
 refused 32 "seed" "$m" --seed 127.0.0.9:7946 -o timeout=2
 grep -q "waiting for a seed" "$work/error" || fail "no notice of a seed that does not answer"
 refused 32 "nobody.invalid: no such host" "$m" --seed nobody.invalid -o timeout=2
-refused 1 "takes no value" none "$m" -o strict-quorum=1
+refused 1 "must be yes or no" none "$m" -o strict-quorum=maybe
 refused 1 "mount point is missing" ""
 mount.toystore -h >/dev/null || fail "--help"
 mount.toystore -s none "$m" -f -t toystore -o nonsense,rw || fail "mount -s: unknown words are an error"
