@@ -12,7 +12,7 @@
 #include "client/file_version.h"
 #include "client/waiting.h"
 
-enum { POLL_MS = 500, READ_TRIES = 3 };
+enum { POLL_MS = 500, READ_TRIES = 20 };
 
 struct watch {
     struct lock_survey survey; /* its `kept` has those of the erased files that are open */

@@ -20,6 +20,7 @@ start_forget() { # PATH: node 1 cannot finish its compaction until the file "fau
     FAULTS_SLEPT=slept LD_PRELOAD=$faults env toystore --node "$(host 2)" history --forget "$1" 2>said &
     pid_of[forget]=$!
 }
+shows_dead() { ts 2 members | grep -qw dead; }
 has_ended() { ! kill -0 "${pid_of[forget]}" 2>/dev/null; }
 has_waited() { has_ended || [ "$(stat -c %s slept)" -gt 1200 ]; }
 ends_with() { # STATUS TEXT
@@ -36,6 +37,7 @@ rm fault
 ends_with 0 "erased from all snapshots and disks"
 
 kill_node 3
+wait_for 60 shows_dead || die "node 3 is not declared dead" # the command does not sleep through that
 start_forget obstructed
 ends_with 1 "disk of n1: it is still compacting"
 rm fault
