@@ -1,10 +1,9 @@
 """The checks of replaced_reads.sh."""
 
-import errno
 import http.client
 import os
 import subprocess
-import time
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from common import MIB, Bucket, Upload, data, equal, etag_of, node, run, toystore, wait_for
@@ -14,23 +13,19 @@ from versioned import delete, enable_lock, put, set_versioning
 BODY = data(48 * MIB)
 
 
-def watch_chunks(bucket, key):
-    """Returns a function that waits until the chunks that the visible file has now are deleted. It returns False
-    if they stay, since no deadline is promised for that."""
-    file = wait_for(lambda: os.path.exists(f"{bucket.path}/{key}") and open(f"{bucket.path}/{key}", "rb", 0))
+def forge(*words):
+    script = os.path.join(os.path.dirname(__file__), "../../check/forge.py")
+    return subprocess.run([sys.executable, script, "127.0.0.2", *words], capture_output=True, text=True)
 
-    def wait_until_freed():
-        with file:
-            for offset in range(len(BODY) - 1, 0, -MIB):  # backwards, so that the mount reads no chunk ahead
-                try:
-                    os.pread(file.fileno(), 1, offset)
-                except OSError as error:
-                    assert error.errno == errno.ESTALE, error
-                    return True
-                time.sleep(1)
-        return False
 
-    return wait_until_freed
+def await_reclamation():
+    """Returns once the server has freed an unopened object that it has deleted after all earlier changes."""
+    plain = Bucket()
+    plain.put("unopened", data(MIB, 2), via=1).expect(200)
+    key = forge("key", f"{plain.name}/unopened").stdout.strip()
+    assert key and forge("gone", key).returncode != 0
+    plain.request("DELETE", "unopened", via=1).expect(204)
+    wait_for(lambda: forge("gone", key).returncode == 0)
 
 
 class Download:
@@ -41,10 +36,8 @@ class Download:
         self.connection = client.begin("GET", *client.sign("GET", f"/{bucket.name}/{key}", query)[:2])
         self.response = self.connection.getresponse()
         equal(self.response.status, 200)
-        self.wait_until_freed = watch_chunks(bucket, key)
 
     def rest(self):
-        self.was_freed = self.wait_until_freed()
         try:
             return self.response.read()
         except http.client.IncompleteRead as broken:
@@ -67,12 +60,12 @@ def test_downloads_continue(bucket):
         put(bucket, key, data(MIB, 1), via=1)
     put(locked, "replaced", b"new", via=1)
     bucket.delete("marked").expect(204)
+    await_reclamation()
     for name, download in downloads.items():
         assert download.rest() == BODY, name
-    assert any(download.was_freed for download in downloads.values())
 
 
-def test_downloads_of_lost_contents_break_off(bucket):
+def test_downloads_of_deleted_versions_continue(bucket):
     set_versioning(bucket).expect(200)
     version = put(bucket, "deleted", BODY)
     set_versioning(bucket, "Suspended").expect(200)
@@ -80,10 +73,9 @@ def test_downloads_of_lost_contents_break_off(bucket):
     downloads = {key: Download(bucket, key) for key in ("null", "deleted")}
     bucket.put("null", data(len(BODY), 1), via=1).expect(200)
     delete(bucket, "deleted", version).expect(204)
+    await_reclamation()
     for name, download in downloads.items():
-        received = download.rest()
-        assert BODY.startswith(received) and (len(received) < len(BODY)) == download.was_freed, name
-    assert any(download.was_freed for download in downloads.values())
+        assert download.rest() == BODY, name
 
 
 def test_copies_continue(bucket):
@@ -92,14 +84,15 @@ def test_copies_continue(bucket):
     toystore("class", coded.name, "coded")
     set_versioning(bucket).expect(200)
     put(bucket, "source", BODY, via=1)
-    upload, wait_until_freed = Upload(bucket, "digested"), watch_chunks(bucket, "source")
+    upload = Upload(bucket, "digested")
     with ThreadPoolExecutor() as pool:
         with slow_link(8) as carried:
             copies = [pool.submit(upload.part, 1, headers=source, via=node(1)),
                       pool.submit(coded.put, "recoded", headers=source, via=node(1))]
             wait_for(lambda: carried() > 4 * MIB)
             put(bucket, "source", b"new", via=1)
-            assert not wait_until_freed() or not any(copy.done() for copy in copies)
+            await_reclamation()
+            assert not any(copy.done() for copy in copies)
         for copy in copies:
             equal(copy.result().expect(200).texts("ETag"), [etag_of(BODY)])
     upload.complete().expect(200)
