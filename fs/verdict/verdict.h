@@ -69,6 +69,7 @@ struct member_clock {
 struct member_clock_list {
     struct member_clock *items;
     size_t count;
+    bool is_known;
 };
 /* Returns the clocks in the order of the members' names. The list belongs to `arena`. */
 struct member_clock_list verdict_clocks(struct arena *arena, const struct cluster_report *cluster);

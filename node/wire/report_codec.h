@@ -127,7 +127,8 @@ bool list_has_text(struct text_list list, const char *text);
 
 /* Appends a zeroed item to `*list`, which becomes known, and returns it. Earlier items may move. */
 #define REPORT_APPEND(arena, list)                                                                 \
-    ((__typeof__((list)->items))report_append(arena, list, sizeof *(list)->items))
+    ((__typeof__((list)->items))report_append(arena, ((void)sizeof(list)->is_known, list),         \
+                                              sizeof *(list)->items))
 void *report_append(struct arena *arena, void *list, size_t item_size);
 #define report_copy(arena, text) arena_string(arena, slice_str(text))
 /* Appends formatted text to a struct text_list. */
