@@ -64,7 +64,7 @@ struct teller {
     struct session process; /* that was told */
     bool compared;          /* its digest was asked for; else nothing is known of it */
     bool telling;
-    bool is_client;         /* it is told only the ranges, and `told` counts their changes */
+    bool is_client;         /* it is sent only the ranges; `told` then counts their changes */
     size_t sent;            /* what `told` becomes with the reply */
     size_t told;            /* of the list: it has noted the first so many, durable ... */
     uint32_t newest;        /* ... and knew no newer layout then */

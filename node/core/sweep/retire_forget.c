@@ -26,7 +26,7 @@ static void forget_some(struct core *core);
 
 /* ---- retiring ranges ---- */
 
-/* What is known of one day. A later value replaces an earlier one. */
+/* The state of the sessions that are dated on one day. The highest value that applies counts. */
 enum day_use { DAY_UNUSED, DAY_COVERED, DAY_RETIRED, DAY_RUNNING };
 
 /* Returns the last day that is old by both this node's clock and that of the newest retired
