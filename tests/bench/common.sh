@@ -18,6 +18,8 @@
 export BUILD
 . "$(dirname "${BASH_SOURCE[0]}")/../system/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/peers.sh"
+# shellcheck source=tests/system/lib/aged_cluster.sh
+. "$system_tests/lib/aged_cluster.sh"
 skip_final_check "benchmarks discard their clusters"
 
 load=$BUILD/tests/bench/file_load
@@ -80,6 +82,22 @@ mount_subject() {
     secret) start_mount secret --seed "$(host 1)" "${usual[@]}" --secret-file "$secret_file" ;;
     *) "mount_$1" ;;
     esac
+}
+
+# Moves the servers and the client of all subjects that begin later to hosts of their own, behind delayed links.
+separate_hosts() { # MS_PER_ROUND_TRIP
+    local i name
+    # shellcheck source=tests/system/lib/net.sh
+    . "$system_tests/lib/net.sh"
+    net_begin || die "this kernel has no bridge or no veth"
+    for i in 1 2 3 4 101; do
+        net_place "h$i" $i
+        net_distance "h$i" $(($1 * 250))
+        disown "${pid_of[link-h$i]}" && unset "pid_of[link-h$i]" # it outlives the subjects, and ends with the namespace
+        within[$i]=${within[h$i]} within[chunks$i]=${within[h$i]}
+    done
+    within[master]=${within[h1]}
+    for name in client three delegate secret moosefs; do within[$name]=${within[h101]}; done
 }
 
 make_secret() {

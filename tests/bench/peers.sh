@@ -20,7 +20,7 @@ listens() { (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }
 start_peer() { # NAME COMMAND...
     local name=$1
     shift
-    "$@" </dev/null >>"$work/$name.log" 2>&1 &
+    ${within[$name]:-} "$@" </dev/null >>"$work/$name.log" 2>&1 &
     pid_of["$name"]=$!
 }
 
@@ -76,10 +76,11 @@ end_gluster() {
 # ---- MooseFS: a master, three chunk servers. They refuse a master at 127.x. ----
 
 moosefs_host() { echo "10.77.0.$1"; }
+moosefs_tool() { ${within[moosefs]:-} "$@"; } # it connects to the mount, on the loopback device
 
 begin_moosefs() {
     local i settings
-    for i in 1 2 3 4; do ip addr replace "$(moosefs_host $i)/32" dev lo || return 1; done
+    for i in 1 2 3 4; do [ -n "${within[master]:-}" ] || ip addr replace "$(moosefs_host $i)/32" dev lo || return 1; done
     mkdir -p "$work/data/master"
     printf 'MFSM NEW' >"$work/data/master/metadata.mfs"
     echo "10.77.0.0/24 / rw,alldirs,admin,maproot=0:0" >"$work/data/exports"
@@ -114,14 +115,14 @@ END
 # The master gives out no chunks before it knows all servers.
 moosefs_has_copies() {
     timeout 10 sh -c "echo x >'$work/moosefs/probe' && sync '$work/moosefs/probe'" &&
-        mfscheckfile "$work/moosefs/probe" | grep -q 'with 3 copies'
+        moosefs_tool mfscheckfile "$work/moosefs/probe" | grep -q 'with 3 copies'
 }
 
 mount_moosefs() {
     start_peer moosefs mfsmount -f -H "$(moosefs_host 1)" "$work/moosefs"
     wait_for 30 mountpoint -q "$work/moosefs" || return 1
     # Copies of everything, and no waste basket.
-    mfssetgoal -r 3 "$work/moosefs" && mfssettrashtime -r 0 "$work/moosefs" || return 1
+    moosefs_tool mfssetgoal -r 3 "$work/moosefs" && moosefs_tool mfssettrashtime -r 0 "$work/moosefs" || return 1
     wait_for 60 moosefs_has_copies && rm "$work/moosefs/probe"
 } >>"$work/moosefs.log" 2>&1
 

@@ -2,6 +2,12 @@
 # rows.sh: what tests/bench/run measures, and the table that it prints.
 #
 # A row: what it is | unit | its figures. A figure in s, KB or MiB is better when it is smaller.
+tree_change_rows=(
+    "rsync -a of those headers|s|rsync"
+    "chmod -R of them|s|chmod"
+    "tar -x over them|s|tar-over"
+    "git checkout that changes them all|s|checkout"
+)
 all_rows=(
     "files of 4 KiB: create, 1 and 8 threads|/s|create,1 create,8"
     "stat|/s|stat,1 stat,8"
@@ -12,6 +18,7 @@ all_rows=(
     "4 KiB of it at random: write and fsync, read|/s|sync-random,1 read-random,1"
     "bytes sent for that write|KB|sync-bytes"
     "Linux' headers: tar -x, git clone, rm -rf|s|tar clone tree-remove"
+    "${tree_change_rows[@]}"
     "a large directory: create, ls -l, rm -r|s|dir-create dir-list dir-remove"
     "that directory, renamed|/s|dir-move"
     "20 git commits|s|commits"
@@ -30,6 +37,7 @@ headline_rows=(
 changes_rows=(
     "create many empty files in one directory|s|dir-create"
     "tar -x of Linux' headers|s|tar"
+    "${tree_change_rows[@]}"
     "unlink files of 4 KiB|/s|unlink,1"
     "rm -rf of those headers|s|tree-remove"
     "write 4 KiB in a large file, and fsync|/s|sync-random,1"
@@ -95,7 +103,7 @@ small_files() { # DIR THREADS: writes $DIR/smallTHREADS
     done
 }
 
-# ---- snapshots: replacing or removing a file costs more if a snapshot retains it ----
+# ---- age: a new mount must learn the epochs, and a file costs more to change if a snapshot retains it ----
 
 is_toystore() { [[ $subject =~ ^(one|three|delegate|secret)$ ]]; }
 ask() {
@@ -108,6 +116,12 @@ take_snapshot() { # DIR
     is_toystore && [ "$snapshots" = 1 ] || return 0
     echo retained >"$1/retained"
     { ask snapshot bench && grep -q retained "$1/.toystore/at/bench/retained" 2>"$work/step.err"; } || broken snapshot
+}
+
+collect_tombstones() { # DIR
+    is_toystore && [ "$aged" = 1 ] || return 0
+    age_cluster "$rpc_host" "$1" $((entries / 2)) 2>"$work/step.err" || { broken "the collection of tombstones"; return; }
+    mount_again "$subject"
 }
 
 turn_snapshots_off() {
@@ -158,8 +172,8 @@ random_places() { # DIR
         note sync-bytes "$(awk -v sent="$sent" -v rate="$last" -v s="$seconds" 'BEGIN { printf "%.1f", sent / (rate * s) / 1000 }')"
 }
 
-# By the client and all servers, with TCP/IP headers. Nothing else runs in this network namespace.
-bytes_sent() { awk -F'[: ]+' '$2 == "lo" { print $11 }' /proc/net/dev; }
+# By the client and all servers, with TCP/IP headers. Nothing else uses the loopback device, or the hosts' links.
+bytes_sent() { awk '$1 ~ /^(lo|toh[0-9]+):$/ { sum += $2 } END { printf "%.0f\n", sum }' /proc/net/dev; }
 
 make_tree() { # a tree of sources as a tar file, and as a repository
     [ ! -d "$work/tree" ] || return 0
@@ -169,10 +183,38 @@ make_tree() { # a tree of sources as a tar file, and as a repository
         die "no tree to copy"
 }
 
+make_changed_tree() { # a second version of each file, as a tar file and as a branch of another repository
+    [ ! -d "$work/changed" ] || return 0
+    make_tree
+    "${git[@]}" clone -q "$work/tree" "$work/changed" && "${git[@]}" -C "$work/changed" checkout -q -b changed &&
+        "${git[@]}" -C "$work/changed" ls-files -z | (cd "$work/changed" && xargs -0 sed -i '$a /* changed */') &&
+        "${git[@]}" -C "$work/changed" commit -qam changed && "${git[@]}" -C "$work/changed" repack -adq &&
+        tar -C "$work/changed" --exclude=.git -cf "$work/changed.tar" . ||
+        die "no changed tree"
+}
+
+# Writes the trees that change_trees changes.
+existing_trees() { # DIR
+    local name
+    make_changed_tree
+    for name in chmod tar-over; do
+        ! wanted $name || { mkdir "$1/$name" && "${limit[@]}" tar -C "$1/$name" -xf "$work/tree.tar"; } || return
+    done
+    ! wanted checkout || "${git[@]}" clone -q --no-hardlinks -b main "$work/changed" "$1/checkout"
+} 2>"$work/step.err"
+
+change_trees() { # DIR
+    sleep "$pause"
+    ! wanted chmod || timed chmod "${limit[@]}" chmod -R g+w "$1/chmod"
+    ! wanted tar-over || timed tar-over "${limit[@]}" tar -C "$1/tar-over/tree" -xf "$work/changed.tar"
+    ! wanted checkout || timed checkout "${git[@]}" -C "$1/checkout" checkout -q changed
+}
+
 source_tree() { # DIR: writes $DIR/tree
     make_tree
     ! wanted tar tree-remove || timed tar "${limit[@]}" tar -C "$1" -xf "$work/tree.tar"
     ! wanted clone || timed clone "${git[@]}" clone -q --no-hardlinks "$work/tree" "$1/clone"
+    ! wanted rsync || timed rsync "${limit[@]}" rsync -a --exclude=.git "$work/tree/" "$1/rsync"
 }
 
 large_directory() { # DIR: writes $DIR/many/t0
@@ -220,7 +262,7 @@ requests() { # to the subject, without its mount
     for inflight in 1 16; do
         for operation in put get; do
             # shellcheck disable=SC2086 # redis_load knows one size
-            answer=$("${limit[@]}" "${client[@]}" $operation $((files * (inflight == 1 ? 1 : 15))) $inflight $size \
+            answer=$(${within[client]:-} "${limit[@]}" "${client[@]}" $operation $((files * (inflight == 1 ? 1 : 15))) $inflight $size \
                 2>"$work/step.err") || { broken "rpc-$operation,$inflight"; return; }
             note "rpc-$operation,$inflight" "$(json_number per_second <<<"$answer")"
         done
@@ -243,6 +285,8 @@ mount_memory() { # DIR
 }
 
 measure() { # SUBJECT DIR: what the rows want of it
+    ! wanted memory-node || node_memory
+    collect_tombstones "$2"
     turn_snapshots_off
     [ "$1" = redis ] || measure_directory "$2"
     case $1 in one | three | secret | redis) ! wanted rpc-{put,get},{1,16} || requests ;; esac
@@ -251,14 +295,18 @@ measure() { # SUBJECT DIR: what the rows want of it
 
 measure_directory() { # DIR
     local threads
-    ! wanted memory-node || node_memory
     for threads in 1 8; do
         ! wanted {create,stat,read,unlink},$threads || small_files "$1" $threads
     done
-    ! wanted tar clone tree-remove || source_tree "$1"
+    ! wanted tar clone rsync tree-remove || source_tree "$1"
     ! wanted dir-{create,list,move,remove} || large_directory "$1"
     ! wanted {write,read}-seq,1 write-again,1 {sync,read}-random,1 sync-bytes || large_file "$1"
-    ! wanted unlink,{1,8} {tree,dir}-remove sync-random,1 sync-bytes || take_snapshot "$1"
+    ! wanted chmod tar-over checkout || existing_trees "$1" || broken "writing the trees"
+    if wanted chmod tar-over checkout unlink,{1,8} {tree,dir}-remove sync-random,1 sync-bytes; then
+        take_snapshot "$1"
+        mount_again "$subject"
+    fi
+    ! wanted chmod tar-over checkout || change_trees "$1"
     ! wanted unlink,{1,8} {tree,dir}-remove || removals "$1"
     ! wanted {sync,read}-random,1 sync-bytes || random_places "$1"
     ! wanted commits || commits "$1"
