@@ -9,6 +9,8 @@ shared_module('faults', objects: faults_lib.extract_all_objects(recursive: false
 shared_module('loop_bytes', 'lib/loop_bytes.c', name_prefix: 'lib', dependencies: dependency('dl'),
   c_args: ['-fno-builtin', '-U_FORTIFY_SOURCE'], override_options: ['b_sanitize=none'])
 shared_module('sync_count', 'lib/sync_count.c', name_prefix: 'lib', override_options: ['b_sanitize=none'])
+shared_module('wait_count', 'lib/wait_count.c', name_prefix: 'lib', dependencies: threads,
+  c_args: '-U_FORTIFY_SOURCE', override_options: ['b_sanitize=none'])
 shared_module('table_reads', 'lib/table_reads.c', name_prefix: 'lib', dependencies: dependency('dl'),
   override_options: ['b_sanitize=none'])
 shared_module('visible_close', 'lib/visible_close.c', name_prefix: 'lib', dependencies: dependency('dl'),

@@ -3,6 +3,7 @@ files_tests = [
   'counter',
   'deep_paths',
   'disk_image_ext4',
+  'everyday_costs',
   'killed_command',
   'killed_mount',
   'leases',
