@@ -187,7 +187,7 @@ make_changed_tree() { # a second version of each file, as a tar file and as a br
     [ ! -d "$work/changed" ] || return 0
     make_tree
     "${git[@]}" clone -q "$work/tree" "$work/changed" && "${git[@]}" -C "$work/changed" checkout -q -b changed &&
-        "${git[@]}" -C "$work/changed" ls-files -z | (cd "$work/changed" && xargs -0 sed -i '$a /* changed */') &&
+        "${git[@]}" -C "$work/changed" ls-files -z | (cd "$work/changed" && xargs -0 sed -i '1i /* changed */') &&
         "${git[@]}" -C "$work/changed" commit -qam changed && "${git[@]}" -C "$work/changed" repack -adq &&
         tar -C "$work/changed" --exclude=.git -cf "$work/changed.tar" . ||
         die "no changed tree"
