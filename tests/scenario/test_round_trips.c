@@ -470,12 +470,32 @@ static void rmdir_is_not_spoilt_by_the_times_of_its_directory(void **state)
     cluster_stop();
 }
 
+static void removed_directory_gets_no_put_of_its_times(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    mounted = mounted_new(cluster_join_client());
+    cluster_run_ms(10000);
+    must(mounted_mkdir(mounted, "/tree"));
+    redirect("/tree/file");
+    cluster_run_ms(1000);
+    must(mounted_unlink(mounted, "/tree/file"));
+    cluster_sent(METHOD_FORWARD);
+    must(mounted_rmdir(mounted, "/tree"));
+    cluster_run_ms(1000);
+    /* The seal, the tombstone, and the times of the parent. */
+    assert_int_equal(cluster_sent(METHOD_FORWARD), 3);
+    mounted_free(mounted);
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(operations_take_no_more_round_trips_than_they_should),
         cmocka_unit_test(many_files_take_no_more_than_each_of_them),
         cmocka_unit_test(rmdir_is_not_spoilt_by_the_times_of_its_directory),
+        cmocka_unit_test(removed_directory_gets_no_put_of_its_times),
         cmocka_unit_test(a_lock_changes_hands),
         cmocka_unit_test(a_lock_changes_hands_at_once),
         cmocka_unit_test(a_directory_is_empty_once_its_last_one_is_renamed),

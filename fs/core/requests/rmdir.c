@@ -42,6 +42,11 @@ static void rmdir_after_conflict(void *arg, int error)
         bury_end(burying, -EEXIST);
 }
 
+static void rmdir_on_times_discarded(void *arg, int error)
+{
+    (void)arg, (void)error;
+}
+
 static void rmdir_buried(void *arg, const struct toystore_result *result)
 {
     struct burying *burying = arg;
@@ -54,9 +59,12 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
         return;
     }
     struct file_key room;
-    second_look(burying->fs, burying->key, dir_prefix_of(&burying->seen, burying->key, &room),
+    struct slice prefix = dir_prefix_of(&burying->seen, burying->key, &room);
+    second_look(burying->fs, burying->key, prefix,
                 burying->mark || burying->check ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
     fs_name_removed(burying->fs, burying->key, &burying->seen);
+    /* The inode has taken the pending times over, and their put would find no directory. */
+    dir_times_discard(burying->fs, prefix, rmdir_on_times_discarded, NULL);
     parent_changed(burying->fs, burying->key, fs_wall_ns(burying->fs));
     bucket_guard_forget(burying->fs, burying->key, &burying->seen, rmdir_on_forgotten, burying);
 }
