@@ -135,6 +135,7 @@ core_names = [
   'core/view/holders.c',
   'core/view/view.c',
   'core/view/view_admit.c',
+  'core/view/view_epochs.c',
   'core/view/view_gone.c',
   'core/view/lineage.c',
   'core/view/lineage_compare.c',

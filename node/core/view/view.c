@@ -20,7 +20,7 @@ struct views *views_new(struct core *core)
     pool_init(&views->waits, sizeof(struct view_wait), VIEW_WAITS_MAX);
     pool_init(&views->installs, sizeof(struct install), VIEW_LAYOUTS_MAX);
     pool_init(&views->notings, sizeof(struct noting), VIEW_LAYOUTS_MAX);
-    pool_init(&views->raises, sizeof(struct raise), RPC_INBOUND_MAX + VIEW_WAITS_MAX);
+    pool_init(&views->raises, sizeof(struct raise), RPC_INBOUND_MAX + VIEW_WAITS_MAX + 1);
     return views;
 }
 
@@ -413,6 +413,7 @@ void views_free(struct views *views)
         layout_free(views->layouts[i]);
     free(views->slots);
     layout_free(views->fetch.newest_layout);
+    free(views->epochs_fetch.items);
     LIST_EACH(link, &views->waiting)
     {
         struct view_wait *wait = container_of(link, struct view_wait, link);

@@ -163,5 +163,6 @@ void view_learn_layout(struct core *core, struct layout *layout, uint32_t oldest
 /* A member knows a newer layout (gossip, STALE): asks it; one question is under way at a time. */
 void view_fetch(struct core *core, node_id from);
 void view_handle_layout(struct core *core, const struct rpc_request *request);
+void view_handle_epochs(struct core *core, const struct rpc_request *request);
 
 #endif

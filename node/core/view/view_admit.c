@@ -104,6 +104,8 @@ static void wait_step(struct core *core, struct view_wait *wait)
         view_fetch(core, wait->from);
         return;
     }
+    if (!wait->parked)
+        view_fetch_epochs(core, wait->partition, &wait->theirs, wait->from);
     if (mine.epoch >= wait->theirs.epoch) {
         core->hooks->collected(core, wait->partition, wait->theirs.collected);
         return; /* soon: view_wake() */

@@ -35,6 +35,13 @@ struct fetch {
     struct layout *newest_layout; /* while the older live one is fetched too */
 };
 
+/* The one pending Epochs request (view_epochs.c). */
+struct epochs_fetch {
+    bool is_running;
+    struct epochs_item *items; /* the news in its reply, while their epochs are being stored */
+    size_t count;
+};
+
 /* Somebody who waits for a newer view. */
 struct view_wait {
     struct list link;
@@ -83,6 +90,7 @@ struct views {
     uint32_t live_count;      /* see view_partition_count() */
     struct slot *slots;
     struct fetch fetch;
+    struct epochs_fetch epochs_fetch;
     struct pool waits, installs, raises, notings;
     struct list waiting; /* all waits, oldest first */
     size_t parked;       /* of these, requests of others */
@@ -92,6 +100,10 @@ struct views {
 const struct layout *view_keep_layout(struct core *core, struct layout *layout);
 /* What the rooms below say of the newest layout. */
 void view_newest_changed(struct core *core);
+/* `from` has sent `theirs`, its view of the partition. If that has a newer epoch or collection, and
+ * this node is no replica of the partition, starts to learn those of all partitions of `from`. */
+void view_fetch_epochs(struct core *core, uint32_t partition, const struct view *theirs,
+                       node_id from);
 /* view_gone.c */
 void view_mark_gone(const struct core *core, struct layout *layout);
 void view_size_partitions(struct core *core, uint32_t partitions); /* Q is known; once */
