@@ -137,7 +137,16 @@ static bool shows(const struct core *core, struct ask_put *put, struct record *r
     return judge_change(&base, &judged, &ret->reg.version) == TOYSTORE_OK;
 }
 
-/* Whoever reads what was put here need not ask for it. */
+/* Whether `record`, the result of shows(), has a value that the directory cache should keep. A put
+ * that depends on the previous record yields the value only if that record had it. */
+static bool has_own_value(const struct ask_put *put, const struct record *record)
+{
+    enum toystore_kind kind = (enum toystore_kind)record->reg.version.kind;
+    return (kind == TOYSTORE_FILE || kind == TOYSTORE_SYMLINK) && !put->is_sloppy &&
+           (!follows(&put->request) || put->put.stood.size > 0);
+}
+
+/* Updates the caches with the put's result, so that a get of the key need not ask the replicas. */
 static void tell_memory(struct core *core, struct ask_put *put)
 {
     struct record record;
@@ -147,13 +156,18 @@ static void tell_memory(struct core *core, struct ask_put *put)
                  shows(core, put, &record);
     if (known)
         listing_of(&record, &listing);
-    if (known && put->put.held)
+    bool has_value = known && listing.plain && has_own_value(put, &record);
+    if (known && (put->put.held || has_value))
         record_encode(&bytes, &record);
     bool still_absent = put->sure && put->absent && put->put.stood.size == 0;
     struct blob *encoded = bytes.size > 0 || still_absent ? buf_take(&bytes) : NULL;
+    /* A put with an unknown outcome and a later op id may still replace this one, without a
+     * recall. */
+    bool is_only_version = put->request.condition == TOYSTORE_IF_ABSENT &&
+                           !key_cache_unsure_after(core, put->name.id.sequence);
     key_cache_put_end(core, &put->put, put->sure, encoded);
     dir_cache_put_end(core, put->put.listing, put->key, known && listing.plain ? &listing : NULL,
-                   put->request.condition == TOYSTORE_IF_ABSENT);
+                      has_value ? encoded : NULL, is_only_version);
     blob_unref(&encoded);
 }
 
@@ -207,6 +221,7 @@ void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *
     put->absent = result->status == TOYSTORE_NOT_FOUND && put->request.change == TOYSTORE_TOUCH;
     put->sure = (result->status == TOYSTORE_OK || (put->absent && !put->maybe)) &&
                 !put->repeated && !put->stored;
+    put->is_sloppy = put->op.state == ASK_SLOPPY;
     core->asks->unsure_puts += result->status == TOYSTORE_OK && !put->sure;
     if (put->line && (result->status == TOYSTORE_OK || result->status == TOYSTORE_INDETERMINATE))
         last_put_note(core, line_name(put), put->name.id.sequence);

@@ -31,6 +31,7 @@ struct ask_put {
     struct key_cache_put put; /* what this node answers from memory knows of it */
     bool sure;             /* it was done, once, or never will be: */
     bool absent;           /* nothing stood there whose times it could raise */
+    bool is_sloppy;        /* it ended as a sloppy put, which may have a sibling */
     struct list link;
     struct ask_line *line;
     ask_done_fn *done;

@@ -2,7 +2,8 @@
  * holds one range in cookie order, which is the order in which a tree walk visits the entries.
  *
  * Replicas do not recall a lease for this node's own puts. Each such put updates the cache when it
- * ends.
+ * ends. The entry of a file that this node has put also has the record with the value, which is
+ * valid exactly as long as the entry is certain.
  *
  * The lease on a large, busy directory is renewed without reading its entries again, by a request
  * for the empty page at its end. That succeeds only if the replicas that listed the entries confirm
@@ -21,6 +22,7 @@
 enum {
     DIRECTORIES_MAX = 4096,
     TOTAL_ENTRIES_MAX = 1 << 16, /* over all directories, about 250 bytes each */
+    RECORD_BYTES_MAX = 8 << 20,  /* over all records of own puts */
     ENTRIES_MIN = 64,            /* the smallest page worth prefetching */
     ENTRIES_PER_GET = 32,        /* this many entries cost little more than one get */
     TRIAL_ENTRIES = 4096,        /* beyond this, cache hits must pay for the prefetching */
@@ -37,11 +39,14 @@ struct entry {
     bool put;         /* written by this node, so a listing page may be older */
     bool was_certain; /* it was certain before the pending put */
     bool absent;      /* the name was absent before the pending put */
+    bool was_leased;  /* the lease was granted before the pending put */
     bool concurrent;  /* several puts have overlapped */
     unsigned puts;
     uint8_t kind;
     struct op_id op;
     struct toystore_attributes attributes;
+    struct blob *record; /* the encoded record of version `op`, or NULL */
+    struct list link;    /* in names->with_record, if there is a record */
 };
 
 struct directory {
@@ -76,6 +81,9 @@ struct dir_cache {
     struct list order;
     size_t entries;    /* over all directories */
     uint64_t listings; /* the last listing id */
+    /* The entries that have a record, the oldest first. */
+    struct list with_record;
+    size_t record_bytes;
     struct counter counters[COUNTERS];
     struct timer expire;
 };
@@ -84,11 +92,34 @@ struct dir_cache *dir_cache_new(void)
 {
     struct dir_cache *names = base_alloc(sizeof *names);
     list_init(&names->order);
+    list_init(&names->with_record);
     return names;
+}
+
+static void record_drop(struct dir_cache *names, struct entry *entry)
+{
+    if (entry->record == NULL)
+        return;
+    names->record_bytes -= entry->record->size;
+    list_remove(&entry->link);
+    blob_unref(&entry->record);
+}
+
+/* Gives an entry without a record one, and drops the oldest records beyond RECORD_BYTES_MAX. */
+static void record_keep(struct dir_cache *names, struct entry *entry, struct blob *record)
+{
+    assert(entry->record == NULL);
+    entry->record = blob_ref(record);
+    names->record_bytes += record->size;
+    list_push_back(&names->with_record, &entry->link);
+    while (names->record_bytes > RECORD_BYTES_MAX)
+        record_drop(names, container_of(names->with_record.next, struct entry, link));
 }
 
 static void directory_free(struct dir_cache *names, struct directory *directory)
 {
+    MAP_VALUES (struct entry, entry, &directory->entries)
+        record_drop(names, entry);
     names->entries -= directory->entries.count;
     list_remove(&directory->link);
     map_remove(&names->directories, directory->key);
@@ -166,15 +197,27 @@ bool dir_cache_is_absent(const struct core *core, struct slice key)
     return directory != NULL && proves_absence(directory, key);
 }
 
-bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret)
+static const struct entry *certain_entry(const struct core *core, struct slice key)
 {
     const struct directory *directory = leased_directory(core, key);
     const struct entry *entry =
         directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
-    if (entry == NULL || !entry->certain)
+    return entry != NULL && entry->certain ? entry : NULL;
+}
+
+bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret)
+{
+    const struct entry *entry = certain_entry(core, key);
+    if (entry == NULL)
         return false;
     *ret = (struct listing){.kind = entry->kind, .op = entry->op, .attributes = entry->attributes};
     return true;
+}
+
+struct blob *dir_cache_record(const struct core *core, struct slice key)
+{
+    const struct entry *entry = certain_entry(core, key);
+    return entry != NULL ? entry->record : NULL;
 }
 
 static int compare_listed(const void *left, const void *right)
@@ -436,11 +479,13 @@ uint64_t dir_cache_put_begin(struct core *core, struct slice key)
     bool absent = proves_absence(directory, key);
     struct entry *entry = entry_get(core, directory, key_name(key));
     entry->absent = absent;
+    entry->was_leased = directory->granted;
     entry->was_certain = absent || entry->certain;
     entry->concurrent = entry->concurrent || entry->puts > 0;
     entry->certain = false;
     entry->put = true;
     entry->puts++;
+    record_drop(core->names, entry);
     return directory->listing;
 }
 
@@ -458,19 +503,22 @@ bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct sl
 }
 
 /* Ends a put of the key and, if its result is certain, updates the cached entry to `entry`. A
- * change by another session would have recalled the lease, so `listing` would no longer match. */
+ * change by another session would have recalled the lease, so `listing` would no longer match. That
+ * does not hold for a put that began before the grant, which may have been replaced before it. */
 void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
-                       const struct listing *entry, bool all)
+                       const struct listing *entry, struct blob *record, bool all)
 {
     const struct directory *directory = listing_find(core, listing, key_parent(key));
     struct entry *to = directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
     if (to == NULL || --to->puts > 0)
         return;
-    if (entry != NULL && !to->concurrent && (to->was_certain || all)) {
+    if (entry != NULL && to->was_leased && !to->concurrent && (to->was_certain || all)) {
         to->certain = true;
         to->kind = entry->kind;
         to->op = entry->op;
         to->attributes = entry->attributes;
+        if (record != NULL)
+            record_keep(core->names, to, record);
     }
     to->concurrent = to->was_certain = false;
 }

@@ -16,6 +16,9 @@ bool dir_cache_is_absent(const struct core *core, struct slice key);
 /* Returns true if the key's entry is cached, with its kind, op and attributes in *ret. The kind is
  * TOYSTORE_TOMBSTONE for a deleted entry. */
 bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret);
+/* Returns the encoded record of that entry, with its value, if this node has put it and still has
+ * it. Otherwise returns NULL. The blob is borrowed. */
+struct blob *dir_cache_record(const struct core *core, struct slice key);
 
 /* Whether this node has a valid lease on the key's directory. */
 bool dir_cache_has_lease(const struct core *core, struct slice key);
@@ -68,10 +71,11 @@ uint64_t dir_cache_put_begin(struct core *core, struct slice key);
 bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct slice key,
                             struct listing *ret);
 /* Ends a put of the key and updates its cached entry. `entry` is the entry that the put wrote, or
- * NULL if the outcome is unknown; the cached entry then stays uncertain. `all` means that the key
- * was absent before, so the entry has no siblings. */
+ * NULL if the outcome is unknown; the cached entry then stays uncertain. `record` is that entry's
+ * whole record for dir_cache_record(), or NULL. `all` means that the key was absent before, and
+ * that no other put of this node can replace the entry, so it is the key's only version. */
 void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
-                       const struct listing *entry, bool all);
+                       const struct listing *entry, struct blob *record, bool all);
 /* Drops the cached directory because another session is about to change it. */
 void dir_cache_invalidate(struct core *core, struct slice directory);
 

@@ -200,15 +200,18 @@ static const struct cached *find_valid(const struct core *core, struct slice key
 
 bool key_cache_contains(const struct core *core, struct slice key)
 {
-    return find_valid(core, key) != NULL;
+    struct slice record;
+    return key_cache_get(core, key, &record);
 }
 
 bool key_cache_get(const struct core *core, struct slice key, struct slice *ret_record)
 {
     const struct cached *cached = find_valid(core, key);
-    if (cached != NULL)
-        *ret_record = cached->record;
-    return cached != NULL;
+    const struct blob *own = cached == NULL ? dir_cache_record(core, key) : NULL;
+    if (cached == NULL && own == NULL)
+        return false;
+    *ret_record = cached != NULL ? cached->record : blob_slice(own);
+    return true;
 }
 
 bool key_cache_renewal_due(const struct core *core, const struct key_cache_request *ask)
@@ -311,11 +314,15 @@ void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct sl
     put->after = after;
     list_push_back(&core->memory->puts, &put->link);
     const struct cached *cached = find_valid(core, key);
+    struct blob *own = dir_cache_record(core, key);
     put->held = cached != NULL && slot_of(core, key)->puts == 0;
     if (put->held) {
         put->ask = cached->ask;
         put->stood = cached->record;
         put->frame = blob_ref(cached->frame);
+    } else if (own != NULL) {
+        put->stood = blob_slice(own);
+        put->frame = blob_ref(own);
     }
     invalidate(core, key);
     if (!put->touches)
@@ -351,6 +358,8 @@ bool key_cache_put_previous(const struct core *core, const struct key_cache_put 
         return put->stood.size > 0 && record_decode(arena, put->stood, ret) == 0;
     if (!dir_cache_put_previous(core, put->listing, put->key, &listing))
         return false;
+    if (put->stood.size > 0)
+        return record_decode(arena, put->stood, ret) == 0;
     *ret = (struct record){
         .has_register = true,
         .reg.version = {.kind = listing.kind, .op = listing.op, .attributes = listing.attributes}};

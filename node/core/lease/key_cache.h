@@ -32,7 +32,8 @@ bool key_cache_lease_valid(const struct core *core, const struct key_cache_reque
  * node, since the request. */
 void key_cache_insert(struct core *core, struct slice key, const struct key_cache_request *ask,
                       struct slice record, struct blob *frame);
-/* Whether the key's record is cached under a valid lease. */
+/* Whether the key's record is cached under a valid lease: on the key, or, for a file that this node
+ * has put, on its directory. */
 bool key_cache_contains(const struct core *core, struct slice key);
 /* Like key_cache_contains(), and also returns the record, which is borrowed until the next event.
  */
@@ -60,15 +61,17 @@ struct key_cache_put {
     uint64_t after;   /* every op id that the put gets has a higher sequence */
     uint64_t listing; /* the id of its directory's cached listing when it began (dir_cache.h) */
     bool touches;     /* it only advances timestamps */
-    bool held;        /* the previous record was cached, and is in `stood` */
+    bool held;        /* the previous record was cached under a lease on the key */
+    /* That record, or else the one from dir_cache_record(). Empty if the key was absent, or if
+     * neither was cached. */
     struct slice stood;
     struct blob *frame; /* contains `stood` */
     struct key_cache_request ask;
 };
 void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct slice key,
                          uint64_t after);
-/* Stores in *ret the key's record from before the put. Returns false if it is unknown. Unless
- * put->held is set, the record comes from the directory cache and has no value. */
+/* Stores in *ret the key's record from before the put. Returns false if it is unknown. If
+ * put->stood is empty, the record comes from a listing and has no value. */
 bool key_cache_put_previous(const struct core *core, const struct key_cache_put *put,
                             struct arena *arena, struct record *ret);
 /* Returns the key's only pending put if that put only advances timestamps and the previous record

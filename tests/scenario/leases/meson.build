@@ -1,4 +1,4 @@
-foreach name : ['renewal', 'return', 'second_name']
+foreach name : ['own_value', 'renewal', 'return', 'second_name']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'leases/' + name: program}
