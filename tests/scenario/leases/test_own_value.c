@@ -161,9 +161,11 @@ static void value_does_not_outlive_its_lease(void **state)
     struct toystore_request put = put_request_of("d/f", "other");
     put.deadline_ms = 5 * TERM_MS;
     create("d/f", "own");
+    create("d/g", "own");
     cluster_lose(METHOD_RECALL, true);
     assert_int_equal(cluster_call(0, &put)->status, TOYSTORE_OK);
     cluster_lose(METHOD_RECALL, false);
+    assert_false(reads_from_cache("d/g", "own"));
     struct toystore_request list = list_request();
     assert_int_equal(cluster_call(holder, &list)->status, TOYSTORE_OK);
     assert_true(has_lease());
