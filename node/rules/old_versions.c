@@ -7,7 +7,9 @@
 enum {
     /* Puts that follow each other this closely may all have missed their quorum: a round that
      * comes later finds the earlier one sealed, and deals with it first. */
-    UNSEALED_US = 120 * 1000000
+    UNSEALED_US = 120 * 1000000,
+    VERSION_FIELDS_MAX = 224, /* encoded bytes of a version, without its value, extra and covers */
+    SESSION_ITEM_MAX = 48     /* encoded bytes of a cover, or of an item of `recent` */
 };
 
 static uint64_t sloppy_since_us(const struct sloppy *sloppy)
@@ -322,6 +324,11 @@ static size_t size_of(const struct past *past)
     return past->how == PAST_WHOLE ? past->version.value.size + past->version.extra.size : 0;
 }
 
+static bool is_large(const struct past *past)
+{
+    return size_of(past) > OLD_VERSION_INLINE_MAX;
+}
+
 static size_t inline_bytes(const struct reg *reg)
 {
     size_t bytes = reg->version.value.size + reg->version.extra.size;
@@ -336,7 +343,7 @@ static size_t inline_bytes(const struct reg *reg)
 static void fit_record(struct past *list, const struct reg *reg)
 {
     for (size_t i = reg->past_count; i-- > 0 && inline_bytes(reg) > OLD_VERSIONS_RECORD_MAX;)
-        if (size_of(&list[i]) > OLD_VERSION_INLINE_MAX)
+        if (is_large(&list[i]))
             leave_out_value(&list[i], PAST_GAP);
 }
 
@@ -374,29 +381,67 @@ static void refer_to_copy(struct arena *arena, struct past *past,
     buf_free(&name);
 }
 
-/* Replaces large old values in `list` by references to their separately stored copies, because
- * every put of a live register carries its whole history. Returns false if the copy *ret_copy must
- * be stored first. */
+static size_t encoded_size_max(const struct version *version)
+{
+    return VERSION_FIELDS_MAX + version->value.size + version->extra.size +
+           version->cover_count * SESSION_ITEM_MAX;
+}
+
+/* Returns true if `reg`, which replaces `base`, keeps its large old values itself. */
+static bool may_carry(const struct old_version_rules *rules, const struct record *base,
+                      const struct reg *reg)
+{
+    size_t large_count = 0, value_bytes = 0;
+    size_t bytes = encoded_size_max(&reg->version) + reg->recent_count * SESSION_ITEM_MAX;
+    for (size_t i = 0; i < reg->past_count; i++) {
+        large_count += is_large(&reg->past[i]);
+        value_bytes += size_of(&reg->past[i]);
+        bytes += encoded_size_max(&reg->past[i].version);
+    }
+    if (reg->version.kind == TOYSTORE_TOMBSTONE)
+        return value_bytes <= OLD_VERSIONS_CARRIED_MAX;
+    for (size_t i = 0; i < base->sloppy_count; i++) /* it may also become the register's sibling */
+        bytes += 2 * encoded_size_max(&base->sloppy[i].version);
+    /* A file record is put at every write of its file, and its patches need the room. */
+    bool is_busy =
+        rules->file.sequence != 0 || (base->reg.ballot.turn + 1) % OLD_VERSIONS_TURNS_MAX == 0;
+    return rules->carries && !is_busy && large_count <= OLD_VERSIONS_LARGE_MAX &&
+           bytes <= OLD_VERSIONS_CARRIED_MAX;
+}
+
+static const struct old_version_copy *add_wanted(struct arena *arena,
+                                                 const struct old_version_copy *wanted,
+                                                 struct old_version_copy copy)
+{
+    for (const struct old_version_copy *other = wanted; other != NULL; other = other->next)
+        if (op_id_equal(&other->op, &copy.op))
+            return wanted;
+    struct old_version_copy *first = arena_alloc(arena, sizeof *first);
+    *first = copy;
+    first->next = wanted;
+    return first;
+}
+
+/* Replaces the large old values in `list` by references to their separately stored copies. They all
+ * move at once, so that one wait for the disks makes room for several changes. Returns false if the
+ * copies *ret_copy must be stored first. */
 static bool move_to_copies(struct arena *arena, const struct old_version_rules *rules,
                            struct past *list, const struct reg *reg,
                            struct old_version_copy *ret_copy)
 {
-    bool deleted = reg->version.kind == TOYSTORE_TOMBSTONE;
-    size_t carried = 0;
-    for (size_t i = 0; i < reg->past_count; i++)
-        carried += size_of(&list[i]);
+    const struct old_version_copy *wanted = NULL;
     for (size_t i = 0; i < reg->past_count; i++) {
-        if (size_of(&list[i]) <= OLD_VERSION_INLINE_MAX ||
-            (deleted && carried <= OLD_VERSIONS_TOMBSTONE_MAX))
+        if (!is_large(&list[i]))
             continue;
-        carried -= size_of(&list[i]);
         const struct old_version_copy *copy = copy_of(rules, &list[i].version.op);
-        if (copy == NULL) {
-            *ret_copy = wanted_copy(list, reg->past_count, i);
-            return false;
-        }
-        if (!copy->lost)
+        if (copy == NULL)
+            wanted = add_wanted(arena, wanted, wanted_copy(list, reg->past_count, i));
+        else if (!copy->lost)
             refer_to_copy(arena, &list[i], copy);
+    }
+    if (wanted != NULL) {
+        *ret_copy = *wanted;
+        return false;
     }
     fit_record(list, reg);
     return true;
@@ -412,7 +457,8 @@ bool old_versions_on_put(struct arena *arena, const struct old_version_rules *ru
     if (rules->now_us == 0)
         return true;
     reg->since_us = stamp(rules, base, asker_us);
-    return move_to_copies(arena, rules, inherit(arena, rules, base, reg), reg, ret_copy);
+    struct past *list = inherit(arena, rules, base, reg);
+    return may_carry(rules, base, reg) || move_to_copies(arena, rules, list, reg, ret_copy);
 }
 
 void old_versions_stamp_sloppy(const struct old_version_rules *rules, const struct record *base,
@@ -469,4 +515,35 @@ void old_versions_restamp_with_gap(struct arena *arena, const struct old_version
     list[count++] = entry_without_value(gap_us, PAST_GAP);
     reg->since_us = max_u64(rules->now_us, reg->since_us + 1);
     keep_needed(rules, list, count, reg);
+}
+
+/* ---- the reply to a read ---- */
+
+bool old_versions_reduce(struct arena *arena, uint64_t at_us, struct reg *reg)
+{
+    struct past *list = NULL;
+    bool reads_old = at_us != 0 && at_us < reg->since_us;
+    for (size_t i = 0; i < reg->past_count; i++) {
+        if (!is_large(&reg->past[i]))
+            continue;
+        if (list == NULL)
+            reg->past = list = copy_list(arena, reg, 0);
+        bool is_read = reads_old && list[i].since_us <= at_us &&
+                       at_us < end_of(list, reg->past_count, i, reg->since_us);
+        if (!is_read)
+            leave_out_value(&list[i], PAST_GAP);
+    }
+    if (list != NULL && reads_old) {
+        reg->version.value = reg->version.extra = slice_of(NULL, 0);
+        reg->version.checksum = version_checksum(&reg->version);
+    }
+    return list != NULL;
+}
+
+bool old_versions_have_gap(const struct reg *reg)
+{
+    for (size_t i = 0; i < reg->past_count; i++)
+        if (reg->past[i].how == PAST_GAP)
+            return true;
+    return false;
 }

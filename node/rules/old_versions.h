@@ -7,9 +7,15 @@
 #include "rules/version.h"
 
 enum {
-    OLD_VERSION_INLINE_MAX = 256, /* bytes of one old version that a live register carries itself */
-    OLD_VERSIONS_TOMBSTONE_MAX =
-        32 * 1024, /* bytes of all old versions that a tombstone carries itself */
+    OLD_VERSION_INLINE_MAX = 256, /* an old value is *large* if it has more bytes */
+    /* A register keeps its large old values while it has at most this many bytes. With the fixed
+     * fields it stays below VALUE_FILE_MIN, so the database replaces it atomically. Of a tombstone,
+     * only the values count: deleting an inline file must not need a copy. */
+    OLD_VERSIONS_CARRIED_MAX = 32 * 1024,
+    OLD_VERSIONS_LARGE_MAX = 15, /* large old values in a register; bounds the copies of a put */
+    /* Each put writes the whole register, so a leader moves the large values to copies once in this
+     * many puts of a key. It is prime, or else a cycle of puts might always be at its deletion. */
+    OLD_VERSIONS_TURNS_MAX = 61,
     /* Limit for all values in one record. The rest is for other fields. */
     OLD_VERSIONS_RECORD_MAX = RECORD_SIZE_MAX - 64 * 1024,
     STAMP_AHEAD_MAX_US = 5000000, /* protocol 4: how far a stamp follows a clock that is ahead */
@@ -21,6 +27,7 @@ struct old_version_rules {
     uint64_t now_us;                       /* the stamp to give; 0: the key keeps no history */
     bool monotonic;                        /* protocol 5: stamps are logical, and never decrease */
     bool audited;                          /* protocol 6, and snapshots show the key */
+    bool carries;                          /* protocol 9: a live entry keeps large old values */
     struct op_id file;                     /* of a file record's key; else zero */
     const struct old_version_copy *copies; /* those made for this put */
     size_t copy_count;
@@ -34,11 +41,12 @@ struct old_version_copy {
     bool lost;                   /* it could not be stored */
     uint64_t since_us, until_us; /* when the version was current; until_us 0: until this put */
     const struct version *version;
+    const struct old_version_copy *next; /* another copy that the put needs; else NULL */
 };
 
 /* Gives `reg`, which is about to replace `base`, its snapshot timestamp and the old versions of
- * `base` that snapshots need. `asker_us` is the time of the op. Returns false if the copy *ret_copy
- * must be stored first. */
+ * `base` that snapshots need. `asker_us` is the time of the op. Returns false if *ret_copy and the
+ * copies that follow it must be stored first. */
 bool old_versions_on_put(struct arena *arena, const struct old_version_rules *rules,
                          const struct record *base, uint64_t asker_us, struct reg *reg,
                          struct old_version_copy *ret_copy);
@@ -87,6 +95,13 @@ enum old_version_result old_version_at(struct arena *arena, const struct old_ver
 /* Finds the version that a snapshot taken now would show. */
 enum old_version_result old_version_newest(struct arena *arena, const struct record *record,
                                            const struct version **ret_version);
+/* Replaces the large old values of a register by gaps, except the one that the snapshot at `at_us`
+ * shows. If that snapshot is older than the register, also removes the current value. `at_us` is 0
+ * for a read of the current version. Returns false if the register has no large old value, and is
+ * unchanged. A *reduced* register serves that one read, and must never be stored. */
+bool old_versions_reduce(struct arena *arena, uint64_t at_us, struct reg *reg);
+/* Returns true for every register that old_versions_reduce() has changed with `at_us` 0. */
+bool old_versions_have_gap(const struct reg *reg);
 /* Returns the NAME in "OP/NAME", the chunk that holds the copy of an OLD_VERSION_COPIED version
  * with this op and value. */
 struct op_id old_version_copy_name(const struct op_id *op, struct slice value);

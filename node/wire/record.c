@@ -362,7 +362,7 @@ static bool record_intact(const struct record *record)
     return true;
 }
 
-int record_decode(struct arena *arena, struct slice bytes, struct record *ret_record)
+int record_parse(struct arena *arena, struct slice bytes, struct record *ret_record)
 {
     struct record record = {0};
     if (bytes.size > 0) {
@@ -379,9 +379,19 @@ int record_decode(struct arena *arena, struct slice bytes, struct record *ret_re
         if (!get_contents(&cursor, arena, format, &record) || cursor.at != cursor.end ||
             format != format_of(&record))
             return -EBADMSG;
-        if (!record_intact(&record))
-            return -EUCLEAN;
     }
+    *ret_record = record;
+    return 0;
+}
+
+int record_decode(struct arena *arena, struct slice bytes, struct record *ret_record)
+{
+    struct record record;
+    int error = record_parse(arena, bytes, &record);
+    if (error != 0)
+        return error;
+    if (!record_intact(&record))
+        return -EUCLEAN;
     *ret_record = record;
     return 0;
 }

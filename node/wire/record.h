@@ -16,6 +16,8 @@ size_t record_encode_around(struct buf *out, const struct record *record);
  * 0; -EBADMSG malformed; -EPROTO a newer format; -EUCLEAN a value does not fit its checksum.
  * *ret_record borrows from `bytes` and `arena`. */
 int record_decode(struct arena *arena, struct slice bytes, struct record *ret_record);
+/* Like record_decode(), but does not verify the checksums of the values. */
+int record_parse(struct arena *arena, struct slice bytes, struct record *ret_record);
 
 uint64_t version_checksum(const struct version *version);
 

@@ -1,7 +1,8 @@
-/* Records: what is accepted is canonical. */
+/* Records: what is accepted is canonical, and is still a record when it is reduced. */
 #include "fuzz.h"
 
 #include "record_random.h"
+#include "rules/old_versions.h"
 
 void fuzz_one(struct slice bytes)
 {
@@ -12,6 +13,14 @@ void fuzz_one(struct slice bytes)
         record_encode(&again, &record);
         assert(slice_equal(bytes, buf_slice(&again)));
         buf_free(&again);
+    }
+    if (record_parse(&arena, bytes, &record) == 0) {
+        struct buf reduced = {0};
+        old_versions_reduce(&arena, record.reg.since_us / 2, &record.reg);
+        record_encode(&reduced, &record);
+        assert(reduced.size <= bytes.size + sizeof(uint64_t)); /* the checksum may be longer */
+        assert(record_parse(&arena, buf_slice(&reduced), &record) == 0);
+        buf_free(&reduced);
     }
     arena_free(&arena);
 }

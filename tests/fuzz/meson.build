@@ -27,7 +27,7 @@ fuzz_targets = {
   'progress': [core_lib],
   'fuse_wire': [kernel_lib, wire_lib],
   'frames': [rules_lib],
-  'record': [wire_lib],
+  'record': [rules_lib],
   'reports': [fs_lib, wire_lib],
   'right': [rules_lib],
   'secret': [secret_lib, base_lib],

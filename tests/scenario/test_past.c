@@ -249,7 +249,7 @@ static void a_deleted_chunk_stays_as_long_as_a_moment_needs_it(void **state)
 static void what_is_forgotten_no_moment_shows(void **state)
 {
     (void)state;
-    static char large[20000];
+    static char large[OLD_VERSIONS_CARRIED_MAX];
     memset(large, 'a', sizeof large - 1);
     cluster_put(0, "k", "before");
     uint64_t first_us = pass_minute();
@@ -277,6 +277,29 @@ static void what_is_forgotten_no_moment_shows(void **state)
         assert_true(cluster_stored(node, text, &entry, &record));
         assert_int_equal(record.reg.version.kind, TOYSTORE_TOMBSTONE);
         assert_int_equal(get_at(node, "k", second_us)->status, TOYSTORE_NOT_FOUND);
+    }
+}
+
+static void a_forgotten_value_leaves_its_register(void **state)
+{
+    (void)state;
+    static char secret[4000];
+    struct entry entry;
+    struct record record;
+    memset(secret, 'a', sizeof secret - 1);
+    cluster_put(0, "k", secret);
+    uint64_t then_us = pass_minute();
+    cluster_put(0, "k", "behind");
+    struct op_id op = op_from_public(get_at(0, "k", then_us)->versions[0].op);
+    assert_true(cluster_stored(2, "k", &entry, &record) && entry.record.size > sizeof secret);
+    cluster_kill(2);
+    keep_but(MINUTE_US, &op);
+    cluster_restart(2);
+    cluster_run_ms(40000);
+    for (unsigned node = 0; node < 3; node++) {
+        assert_true(cluster_stored(node, "k", &entry, &record));
+        assert_true(entry.record.size < sizeof secret);
+        assert_int_equal(get_at(node, "k", then_us)->status, TOYSTORE_NOT_FOUND);
     }
 }
 
@@ -389,6 +412,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_deleted_chunk_stays_as_long_as_a_moment_needs_it, begin,
                                         end),
         cmocka_unit_test_setup_teardown(what_is_forgotten_no_moment_shows, begin, end),
+        cmocka_unit_test_setup_teardown(a_forgotten_value_leaves_its_register, begin, end),
         cmocka_unit_test_teardown(kept_then_gone, end),
         cmocka_unit_test_teardown(a_week_leaves_what_its_moments_name, end),
         cmocka_unit_test_setup_teardown(a_full_disk_lets_go_of_the_past, begin, end),

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "io/store/value_files.h"
 #include "rules/history_settings.h"
 #include "rules/old_versions.h"
 
@@ -196,6 +197,135 @@ static void a_value_without_a_copy_stays_in_the_record(void **state)
     assert_true(shows_at(noon + MINUTE, large_value()));
 }
 
+/* Returns a value that differs for each `minute`. */
+static const char *value_of_minute(size_t size, unsigned minute)
+{
+    char *value = arena_alloc(&arena, size + 1);
+    memset(value, 'A' + (int)minute, size);
+    value[size] = '\0';
+    return value;
+}
+
+/* Puts a value in each minute after noon, until a put needs copies. Returns the number of puts. */
+static unsigned fill_register(size_t size, struct old_version_copy *ret_copy)
+{
+    unsigned count = 0;
+    rules.carries = true;
+    while (put_copying(noon + count * MINUTE + 1, 0, value_of_minute(size, count), ret_copy))
+        count++;
+    return count;
+}
+
+static void a_full_register_needs_copies_of_all_large_values(void **state)
+{
+    struct old_version_copy first, copies[OLD_VERSIONS_LARGE_MAX + 1];
+    (void)state;
+    unsigned count = fill_register(4000, &first);
+    assert_int_equal(count, 7);
+    for (unsigned i = 0; i < count; i++)
+        assert_true(shows_at(noon + (i + 1) * MINUTE, value_of_minute(4000, i)));
+    for (const struct old_version_copy *copy = &first; copy != NULL; copy = copy->next) {
+        bool is_current = op_id_equal(&copy->op, &record.reg.version.op);
+        assert_int_equal(copy->since_us, copy->op.sequence);
+        assert_int_equal(copy->until_us, is_current ? 0 : copy->since_us + MINUTE);
+        copies[rules.copy_count++] = *copy;
+    }
+    assert_int_equal(rules.copy_count, count);
+    rules.copies = copies;
+    put(noon + count * MINUTE + 1, value_of_minute(4000, count));
+    for (unsigned i = 0; i < count; i++)
+        assert_int_equal(sight_at(noon + (i + 1) * MINUTE), OLD_VERSION_COPIED);
+}
+
+static void a_full_register_is_deleted_without_a_copy(void **state)
+{
+    struct old_version_copy copy;
+    (void)state;
+    unsigned count = fill_register(OLD_VERSION_INLINE_MAX + 1, &copy);
+    assert_int_equal(count, OLD_VERSIONS_LARGE_MAX + 1);
+    put(noon + count * MINUTE + 1, NULL);
+}
+
+static void a_file_record_carries_no_large_value(void **state)
+{
+    struct old_version_copy copy;
+    (void)state;
+    rules.file.sequence = 1;
+    assert_int_equal(fill_register(OLD_VERSION_INLINE_MAX + 1, &copy), 1);
+}
+
+/* Gives every number of a version its longest encoding. */
+static void widen(struct version *version)
+{
+    struct slice value = version->value;
+    memset(version, 0x7f, sizeof *version);
+    version->kind = TOYSTORE_FILE;
+    version->value = value;
+    version->extra = slice_of(NULL, 0);
+    version->covers = NULL;
+    version->cover_count = 0;
+}
+
+static void the_largest_carrying_register_needs_no_value_file(void **state)
+{
+    static struct cover covers[40];
+    struct old_version_copy copy;
+    struct buf bytes = {0}, stored = {0};
+    struct reg reg;
+    (void)state;
+    rules.carries = true;
+    for (unsigned minute = 0; minute < 60; minute++) {
+        put(noon + minute * MINUTE + 1, value_of_minute(minute < 3 ? 2000 : 30, 0));
+        widen(&record.reg.version);
+    }
+    memset(&reg, 0x7f, sizeof reg);
+    memset(covers, 0x7f, sizeof covers);
+    reg.recent_count = RECENT_MAX;
+    reg.has_final_stamp = true;
+    reg.version.value = slice_str(value_of_minute(OLD_VERSIONS_CARRIED_MAX, 0));
+    widen(&reg.version);
+    reg.version.covers = covers;
+    reg.version.cover_count = ARRAY_COUNT(covers);
+    rules.now_us += MINUTE;
+    while (!old_versions_on_put(&arena, &rules, &record, 0, &reg, &copy))
+        reg.version.value.size -= 16;
+    record_encode(&bytes, &(struct record){.has_register = true, .reg = reg});
+    entry_encode(&stored, &(struct entry){.promised = reg.ballot, .record = buf_slice(&bytes)});
+    assert_in_range(stored.size, VALUE_FILE_MIN * 3 / 4, VALUE_FILE_MIN);
+    buf_free(&bytes);
+    buf_free(&stored);
+}
+
+static void a_reduced_register_shows_one_version_and_gaps(void **state)
+{
+    struct old_version_copy copy;
+    (void)state;
+    unsigned count = fill_register(4000, &copy);
+    const struct record whole = record;
+    for (unsigned read = 0; read <= count; read++) {
+        unsigned shown = read == 0 ? count : read;
+        record = whole;
+        assert_true(old_versions_reduce(&arena, read == 0 ? 0 : noon + read * MINUTE, &record.reg));
+        assert_true(old_versions_have_gap(&record.reg));
+        assert_true(shows_at(noon + shown * MINUTE, value_of_minute(4000, shown - 1)));
+        assert_true(shows_at(noon, NULL));
+        for (unsigned other = 1; other < count; other++)
+            assert_int_equal(sight_at(noon + other * MINUTE) == OLD_VERSION_LOST, other != shown);
+        assert_int_equal(record.reg.version.value.size, shown == count ? 4000 : 0);
+        assert_encodes();
+    }
+    assert_false(old_versions_have_gap(&whole.reg));
+}
+
+static void a_register_with_small_old_values_is_not_reduced(void **state)
+{
+    (void)state;
+    put(noon + 1, "one");
+    put(noon + MINUTE + 1, "two");
+    assert_false(old_versions_reduce(&arena, noon + MINUTE, &record.reg));
+    assert_true(shows_at(noon + 2 * MINUTE, "two"));
+}
+
 static void a_version_goes_with_its_last_snapshot(void **state)
 {
     (void)state;
@@ -329,6 +459,12 @@ int main(void)
         TEST(protocol_4_follows_an_asker_for_five_seconds),
         TEST(a_large_value_is_copied_first),
         TEST(a_value_without_a_copy_stays_in_the_record),
+        TEST(a_full_register_needs_copies_of_all_large_values),
+        TEST(a_full_register_is_deleted_without_a_copy),
+        TEST(a_file_record_carries_no_large_value),
+        TEST(the_largest_carrying_register_needs_no_value_file),
+        TEST(a_reduced_register_shows_one_version_and_gaps),
+        TEST(a_register_with_small_old_values_is_not_reduced),
         TEST(a_version_goes_with_its_last_snapshot),
         TEST(an_overflow_spares_the_oldest_versions),
         TEST(a_sloppy_delete_changes_no_earlier_snapshot),

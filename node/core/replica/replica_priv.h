@@ -204,6 +204,8 @@ struct replica_request {
     struct ballot accepted;
     struct slice answer;
     bool granted;                /* of a lease */
+    bool is_reduced;             /* of a read that needs only one version: */
+    uint64_t at_us;              /* that of this snapshot; 0: the current one */
     struct transfer_item *items; /* of a transfer */
     struct durable_item *durable_items; /* of a Durable; `begun` of them are being looked up */
     uint32_t begun;

@@ -367,6 +367,18 @@ static void mark_outlived_stamp_final(struct core *core, uint32_t partition, str
     arena_free(&arena);
 }
 
+/* Encodes into `out` the record without the values that a read at `at_us` does not need, or nothing
+ * if it has no large old value. The reader verifies the checksums of the values that it gets. */
+static void reduce_record(struct slice stored, uint64_t at_us, struct buf *out)
+{
+    struct arena arena = {0};
+    struct record record;
+    if (stored.size > OLD_VERSION_INLINE_MAX && record_parse(&arena, stored, &record) == 0 &&
+        old_versions_reduce(&arena, at_us, &record.reg))
+        record_encode(out, &record);
+    arena_free(&arena);
+}
+
 static void promise_encode(struct buf *out, const struct lease_reply *reply, struct audit_progress progress)
 {
     promise_reply_encode(out, &(struct promise_reply){reply->status, reply->view, reply->promised,
@@ -375,7 +387,8 @@ static void promise_encode(struct buf *out, const struct lease_reply *reply, str
                                                       progress.caught_up});
 }
 
-/* READ and PROMISE show the record as it was stored; an accept's answer needs none. */
+/* READ and PROMISE show the record as it was stored, unless the reader has asked for a reduced one.
+ * An accept's answer needs none. */
 static void request_reply(struct core *core, const struct replica_request *request,
                           const struct replica_work *work, enum toystore_status status)
 {
@@ -389,13 +402,15 @@ static void request_reply(struct core *core, const struct replica_request *reque
                                 .settled = work->entry.settled,
                                 .record = shows ? work->entry.record : work->listed,
                                 .granted = request->granted};
-    struct buf out = {0}, finalized = {0};
+    struct buf out = {0}, rewritten = {0};
     bool promises = shows && request->method == METHOD_PREPARE;
     bool audits = protocol_allows(core, PROTOCOL_AUDITS);
     if (promises && !audits)
-        mark_outlived_stamp_final(core, request->partition, reply.record, &finalized);
-    if (finalized.size > 0)
-        reply.record = buf_slice(&finalized);
+        mark_outlived_stamp_final(core, request->partition, reply.record, &rewritten);
+    else if (shows && request->is_reduced)
+        reduce_record(reply.record, request->at_us, &rewritten);
+    if (rewritten.size > 0)
+        reply.record = buf_slice(&rewritten);
     if (leases(request))
         lease_reply_encode(&out, &reply);
     else if (promises && audits)
@@ -404,7 +419,7 @@ static void request_reply(struct core *core, const struct replica_request *reque
         replica_reply_encode(&out, &(struct replica_reply){reply.status, reply.view, reply.promised,
                                                            reply.settled, reply.record});
     rpc_reply(core, &request->origin, &out);
-    buf_free(&finalized);
+    buf_free(&rewritten);
 }
 
 /* He counts who has accepted. An owner has the leader's accept, which stands before any other, and
@@ -467,12 +482,33 @@ static bool decode_put_tell(const struct rpc_request *request, struct replica_re
     return true;
 }
 
+static bool decode_get(const struct rpc_request *request, struct replica_request *own)
+{
+    struct get_reduced_request in;
+    if (!get_reduced_request_decode(request->params, &in))
+        return get_request_decode(request->params, &own->get);
+    own->get = (struct get_request){.view = in.view, .key = in.key};
+    own->is_reduced = true;
+    own->at_us = in.at_us;
+    return true;
+}
+
+static bool decode_lease(const struct rpc_request *request, struct replica_request *own)
+{
+    struct lease_reduced_request in;
+    if (!lease_reduced_request_decode(request->params, &in))
+        return lease_request_decode(request->params, &own->lease);
+    own->lease = (struct lease_request){.view = in.view, .key = in.key, .asker = in.asker};
+    own->is_reduced = in.is_reduced;
+    return true;
+}
+
 static bool decode(const struct rpc_request *request, struct replica_request *own,
                    struct slice *ret_key)
 {
     switch (request->method) {
     case METHOD_GET:
-        if (!get_request_decode(request->params, &own->get))
+        if (!decode_get(request, own))
             return false;
         own->view = own->get.view;
         *ret_key = own->get.key;
@@ -485,7 +521,7 @@ static bool decode(const struct rpc_request *request, struct replica_request *ow
         return key_is_immutable(*ret_key);
     case METHOD_LEASE:
     case METHOD_WATCH:
-        if (!lease_request_decode(request->params, &own->lease))
+        if (!decode_lease(request, own))
             return false;
         own->view = own->lease.view;
         *ret_key = own->lease.key;

@@ -109,6 +109,7 @@ struct old_version_rules snapshot_rules(const struct core *core, struct slice ke
                                       .monotonic = core->protocol.agreed >= PROTOCOL_SEALS,
                                       .audited = core->protocol.agreed >= PROTOCOL_AUDITS &&
                                                  snapshot_covers_key(key),
+                                      .carries = core->protocol.agreed >= PROTOCOL_CARRIED_VALUES,
                                       .file = key_file(key)};
     if (core->protocol.agreed < PROTOCOL_PAST || retention_is_off(&core->retention) ||
         !snapshot_covers_key(key))

@@ -200,8 +200,10 @@ static bool coded_data_gets_a_spare_shard(void)
 static bool the_copy_of_a_replaced_version_is_durable(void)
 {
     start(3);
+    static char large[OLD_VERSIONS_CARRIED_MAX];
     unsigned synced = 0;
-    assert_int_equal(cluster_put(0, "file", value_text()), TOYSTORE_OK);
+    memset(large, 'x', sizeof large - 1);
+    assert_int_equal(cluster_put(0, "file", large), TOYSTORE_OK);
     assert_true(is_listed_within(take("s"), 0));
     assert_int_equal(cluster_put(0, "file", "replaced"), TOYSTORE_OK);
     for (unsigned node = 0; node < node_count; node++)

@@ -162,13 +162,13 @@ static void on_chunk_stored(struct sim *sim, struct actor *actor,
         actor_continue(sim, actor, 1, clones ? clone_chunk : put);
 }
 
-/* A register keeps an old value of up to 256 bytes itself, and a tombstone one of up to 32 KiB. */
+/* Old values of over 256 bytes move to copies, from protocol 9 on once their register is full. */
 static size_t draw_size(struct sim *sim)
 {
     if (snapshots_chance(sim, 3))
         return SNAPSHOT_VALUE_MAX;
     return snapshots_chance(sim, 60) ? snapshots_between(sim, 8, 256)
-                                     : snapshots_between(sim, 257, 3000);
+                                     : snapshots_between(sim, 257, 16000);
 }
 
 void snapshots_write(struct sim *sim)

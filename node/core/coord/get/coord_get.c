@@ -263,9 +263,12 @@ static void on_shown(struct core *core, uint64_t handle, uint64_t index,
 
 void get_question(struct coord_get *get, rpc_done_fn *answered)
 {
-    quorum_begin_request(&get->call, METHOD_GET,
-                         RPC_PARAMS(get_request, {.view = get->call.view, .key = get->call.key}),
-                         answered);
+    struct quorum_call *call = &get->call;
+    struct blob *params =
+        get->is_reduced ? RPC_PARAMS(get_reduced_request,
+                                     {.view = call->view, .key = call->key, .at_us = get->at_us})
+                        : RPC_PARAMS(get_request, {.view = call->view, .key = call->key});
+    quorum_begin_request(call, METHOD_GET, params, answered);
 }
 
 /* The same, by who wants to answer it from memory afterwards. */
@@ -278,7 +281,9 @@ static void lease_question(struct core *core, struct coord_get *get, rpc_done_fn
     get->lease.watches = get->watches;
     quorum_begin_request(
         call, get->watches ? METHOD_WATCH : METHOD_LEASE,
-        RPC_PARAMS(lease_request, {.view = call->view, .key = call->key, .asker = asker}),
+        RPC_PARAMS(
+            lease_reduced_request,
+            {.view = call->view, .key = call->key, .asker = asker, .is_reduced = get->is_reduced}),
         answered);
 }
 
@@ -327,6 +332,9 @@ static void get_ask(struct core *core, struct operation *operation)
     get->admits = false;
     get->hedged = get->settled = false;
     quorum_begin(core, &get->call);
+    /* A repair stores what it reads. An older replica would not reduce its reply, which would then
+     * differ from the others and spoil the lease. */
+    get->is_reduced = get->call.done != NULL && protocol_allows(core, PROTOCOL_CARRIED_VALUES);
     get->leasing = get->call.done && get->call.r == 0 && get->at_us == 0 &&
                    (get->watches || key_cache_may_lease(core, get->call.key));
     if (get->leasing)

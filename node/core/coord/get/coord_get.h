@@ -14,6 +14,7 @@ struct coord_get {
     bool skips_prefetch;  /* GET_NO_PREFETCH */
     bool wants_tombstone; /* GET_TOMBSTONE; otherwise only one that says where its file went */
     uint64_t at_us; /* GET_AT; else 0 */
+    bool is_reduced; /* the replicas may omit the values that this get does not return */
     bool hedged;  /* everybody has been asked, and had time */
     bool changes; /* it is being changed: the leader says when that is done, and no other owner */
     bool settled; /* the base's register is known to be chosen */

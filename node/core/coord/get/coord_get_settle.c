@@ -139,7 +139,9 @@ void get_repair(struct core *core, struct coord_get *get)
     uint32_t stale = stale_owners(get);
     if (!stale)
         return;
-    if (electorate_index(electorate, core->id) >= 0) {
+    /* A reduced register is never stored: a replica reads the key again, with its old values. */
+    bool is_whole = !get->is_reduced || !old_versions_have_gap(&call->tally.base.reg);
+    if (is_whole && electorate_index(electorate, core->id) >= 0) {
         quorum_notify(core, call, stale, METHOD_TRANSFER,
                     pack_repair(get, &call->tally.base, get->settled));
         return;

@@ -197,7 +197,7 @@ static void lead_done(struct core *core, struct replica_work *work)
         put_move(core, put, PUT_ACCEPT);
     else if (put->chosen)
         put_answer(core, put, TOYSTORE_OK);
-    else if (put->wants_copy)
+    else if (put->wanted_copies > 0)
         put_move(core, put, PUT_COPY);
     else
         put_move(core, put, PUT_PROMISE);

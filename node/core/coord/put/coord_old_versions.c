@@ -1,8 +1,9 @@
 /* coord_old_versions: keeps the version that a put replaces, if a snapshot shows it (PROTOCOL 12).
  *
- * A small value stays in the register. A larger one is first stored as a copy, an immutable key
- * that is deleted as soon as the put is chosen. Its replicas keep it as they keep every deleted
- * chunk (core/replica/retained.h). If the copy fails, the value stays in the register. */
+ * Old values stay in the register while it has room (rules/old_versions.h). Otherwise each large
+ * one is first stored as a copy, an immutable key that is deleted as soon as the put is chosen. Its
+ * replicas keep it as they keep every deleted chunk (core/replica/retained.h). If the copy fails,
+ * the value stays in the register. */
 #include "core/coord/put/coord_put.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
@@ -74,33 +75,47 @@ enum late_verdict put_check_late(struct core *core, struct coord_put *put)
     return verdict;
 }
 
-static void keep_copy(struct core *core, struct coord_put *put)
+static void keep_copy(struct core *core, struct coord_put *put,
+                      const struct old_version_copy *wanted, struct old_version_copy *copy)
 {
     struct arena *arena = &put->request_arena;
-    size_t count = put->past.copy_count;
-    struct old_version_copy *copies = arena_alloc(arena, (count + 1) * sizeof *copies);
-    if (count > 0)
-        memcpy(copies, put->copies, count * sizeof *copies);
     struct version *version = arena_alloc(arena, sizeof *version);
-    *version = *put->judgement.copy.version;
+    *version = *wanted->version;
     version->value = arena_copy(arena, version->value);
     version->extra = arena_copy(arena, version->extra);
     if (put->past.file.sequence != 0) /* --forget finds the copy by this */
         version->attributes.file = op_to_public(put->past.file);
-    copies[count] = put->judgement.copy;
-    copies[count].version = version;
+    *copy = *wanted;
+    copy->version = version;
+    copy->next = NULL;
+    copy->lost = true; /* until it is stored */
     /* A name of its own: the copy of a put that failed earlier may be deleted already. */
-    copies[count].name = put->past.monotonic ? core_op_new(core) : version->op;
+    copy->name = put->past.monotonic ? core_op_new(core) : version->op;
     if (layout_has_witnesses(view_newest(core)) || layout_has_witnesses(view_oldest(core)))
-        copies[count].name.sequence |= CHUNK_OLD_VERSION;
+        copy->name.sequence |= CHUNK_OLD_VERSION;
+}
+
+/* Appends the copies that the judgement asks for to put->copies. */
+static void keep_copies(struct core *core, struct coord_put *put)
+{
+    const struct old_version_copy *wanted;
+    size_t count = put->past.copy_count;
+    put->wanted_copies = 0;
+    for (wanted = &put->judgement.copy; wanted != NULL; wanted = wanted->next)
+        put->wanted_copies++;
+    struct old_version_copy *copies =
+        arena_alloc(&put->request_arena, (count + put->wanted_copies) * sizeof *copies);
+    if (count > 0)
+        memcpy(copies, put->copies, count * sizeof *copies);
+    for (wanted = &put->judgement.copy; wanted != NULL; wanted = wanted->next)
+        keep_copy(core, put, wanted, &copies[count++]);
     put->copies = copies;
-    put->wants_copy = true;
 }
 
 void put_judged(struct core *core, struct coord_put *put)
 {
     if (put->judgement.verdict == VERDICT_COPY)
-        keep_copy(core, put);
+        keep_copies(core, put);
     if (put->judgement.verdict != VERDICT_APPLY)
         return;
     put->created = put->judgement.created;
@@ -122,15 +137,21 @@ static void on_copied(struct core *core, uint64_t handle, const struct toystore_
     struct coord_put *put = put_find(core, handle);
     if (put == NULL || put->call.op.state != PUT_COPY)
         return;
-    put->wants_copy = false;
-    put->copies[put->past.copy_count++].lost = result->status != TOYSTORE_OK;
+    struct op_id name = op_from_public(result->op);
+    struct old_version_copy *copies = &put->copies[put->past.copy_count];
+    for (size_t i = 0; i < put->wanted_copies; i++)
+        if (result->status == TOYSTORE_OK && op_id_equal(&copies[i].name, &name))
+            copies[i].lost = false;
+    if (--put->pending_copies > 0)
+        return;
+    put->past.copy_count += put->wanted_copies;
+    put->wanted_copies = 0;
     put_move(core, put, !put->sent && put_may_lead(core, put) ? PUT_LEAD : PUT_PROMISE);
 }
 
-void put_copy(struct core *core, struct operation *operation)
+static void store_copy(struct core *core, struct coord_put *put,
+                       const struct old_version_copy *copy)
 {
-    struct coord_put *put = put_of(operation);
-    const struct old_version_copy *copy = &put->copies[put->past.copy_count];
     char key[PART_KEY_SIZE_MAX];
     struct toystore_request request = copy_request(copy, copy->since_us, key);
     request.attributes = copy->version->attributes;
@@ -140,8 +161,18 @@ void put_copy(struct core *core, struct operation *operation)
     request.durable = put->durable || protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS);
     /* Leaves the put time to go on without the copy. */
     request.deadline_ms = until_ms(core, put->call.deadline_us, SYNC_TIMEOUT_MS) / 2 + 1;
-    quorum_end_request(&put->call);
     coord_store(core, &request, copy->name, on_copied, put->call.op.handle);
+}
+
+/* The copies are stored concurrently, so that they share the syncs of their replicas. */
+void put_copy(struct core *core, struct operation *operation)
+{
+    struct coord_put *put = put_of(operation);
+    const struct old_version_copy *copies = &put->copies[put->past.copy_count];
+    size_t count = put->pending_copies = put->wanted_copies;
+    quorum_end_request(&put->call);
+    for (size_t i = 0; i < count; i++)
+        store_copy(core, put, &copies[i]);
 }
 
 static void on_deleted(struct core *core, uint64_t handle, const struct toystore_result *result)

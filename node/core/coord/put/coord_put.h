@@ -56,9 +56,9 @@ struct coord_put {
     bool durable;
     struct arena request_arena;
     struct old_version_rules past;
-    struct old_version_copy
-        *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
-    bool wants_copy;
+    struct old_version_copy *copies; /* of old versions: past.copy_count, then the wanted ones */
+    size_t wanted_copies;            /* that PUT_COPY stores (coord_old_versions.c) */
+    size_t pending_copies;           /* of those, the ones without a result */
     bool admitted; /* an accept was made that admits a sloppy put, and may refer to the copies */
     struct audit_progress progress[ELECTORATE_MAX]; /* of the promises */
     bool proving;         /* this attempt only has the base chosen; another one follows */
@@ -95,7 +95,7 @@ enum {
     PUT_PREPARE, /* the others' promises */
     PUT_ADOPT,   /* own accept of what was judged */
     PUT_ACCEPT,  /* the others' accepts */
-    PUT_COPY,    /* a copy is stored of what is about to be replaced */
+    PUT_COPY,    /* copies of old versions are stored */
     PUT_BEHIND   /* answered; stragglers are open */
 };
 
@@ -157,7 +157,7 @@ uint32_t put_targets(struct core *core, struct coord_put *put, enum quorum quoru
 
 /* Sets put->past, the stamp and the plan that a judgement uses. Must directly precede it. */
 void put_follow_past(struct core *core, struct coord_put *put);
-/* Must directly follow the judgement. If that asks for a copy, PUT_COPY stores it, and the put
+/* Must directly follow the judgement. If that asks for copies, PUT_COPY stores them, and the put
  * starts again. */
 void put_judged(struct core *core, struct coord_put *put);
 void put_copy(struct core *core, struct operation *operation);
