@@ -7,7 +7,7 @@ seed=${1:-$RANDOM}
 . "$(dirname "$0")/../disk/power.sh"
 echo "seed $seed"
 nodes=(1 2 3 4 5)
-files=(small medium large clone coded/large)
+files=(small medium full large clone coded/large)
 
 start_all() {
     local i
@@ -20,9 +20,10 @@ write_files() { # NAME: new contents for all files, which are also kept in $work
     mkdir -p "$work/$1/coded"
     echo "$1" >"$work/$1/small"
     head -c 20000 /dev/urandom >"$work/$1/medium"
+    head -c 32768 /dev/urandom >"$work/$1/full" # only this old value needs a copy
     for file in large coded/large; do head -c 5000000 /dev/urandom >"$work/$1/$file"; done
     cp "$work/$1/large" "$work/$1/clone"
-    for file in small medium large coded/large; do
+    for file in small medium full large coded/large; do
         ts 1 put "$1/$file" <"$work/$1/$file" || die "put $1/$file"
     done
     start_mount m --seed "$(host 1)"
@@ -38,7 +39,7 @@ prepare() { # NAME
 # Replaces only the small files: replacing a large one would fsync its chunks.
 cut_and_check() { # NAME SNAPSHOT
     local file
-    for file in small medium; do ts 1 put "$1/$file" replaced || fail "replace $1/$file"; done
+    for file in full small medium; do ts 1 put "$1/$file" replaced || fail "replace $1/$file"; done
     lose_power "${nodes[@]}"
     start_all
     for file in "${files[@]}"; do
