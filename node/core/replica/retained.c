@@ -226,6 +226,15 @@ struct retained_note retained_version_note(const struct core *core, const struct
     return note;
 }
 
+/* The note of a version still has the size of the value that has moved to a copy, which has its own
+ * note. This adds a note that is due at once. The sweep then files it in place of the stale one. */
+static void note_moved_value(const struct core *core, struct replica_work *work, size_t index)
+{
+    struct retained_note note = retained_version_note(core, work, index);
+    note.span = (struct snapshot_span){0};
+    retained_note_add(work, note);
+}
+
 static bool was_marked(struct replica_op *op)
 {
     const struct record *record =
@@ -253,6 +262,8 @@ void retained_on_write(struct core *core, struct replica_op *op)
             known = NULL;
         if (known == NULL)
             retained_note_add(work, retained_version_note(core, work, i));
+        else if (known->how == PAST_WHOLE && reg->past[i].how == PAST_COPY)
+            note_moved_value(core, work, i);
         if (reg->past[i].how != PAST_GAP || (known != NULL && known->how == PAST_GAP))
             continue;
         core->hooks->gap(core, work->key);

@@ -5,7 +5,7 @@
 #include "story.h"
 #include "take.h"
 
-#include "core/replica/retained.h"
+#include "core/replica/retained_priv.h"
 #include "io/store/value_files.h"
 
 enum { NODES = 3, FILE_BYTES = 4000, SNAPSHOT_COUNT = 40, SYNC_MS = 400, ENTRY_HEAD_MAX = 64 };
@@ -243,6 +243,28 @@ static void values_go_with_their_snapshots(void)
     EXPECT(shows_versions(1, 1));
 }
 
+static bool add_note(void *arg, struct toystore_bytes key, struct toystore_bytes value)
+{
+    struct retained_note note;
+    struct slice item;
+    assert_true(retained_note_decode(slice_public(key), slice_public(value), &note, &item));
+    *(uint64_t *)arg += note.bytes;
+    return true;
+}
+
+/* The notes decide whether snapshots expire for the history limit. */
+static void a_moved_value_is_noted_once(void)
+{
+    uint64_t bytes = 0;
+    start_with_versions(FILE_BYTES, 8);
+    cluster_run_ms(MINUTE_MS);
+    struct toystore_store *store = cluster_store(0);
+    store->ops->scan(store, TOYSTORE_META, bytes_text(META_RETAINED),
+                     bytes_text(META_RETAINED "\xff"), add_note, &bytes);
+    EXPECT(bytes >= (uint64_t)7 * FILE_BYTES && bytes < (uint64_t)9 * FILE_BYTES);
+    EXPECT(shows_versions(1, 8));
+}
+
 /* ---- the bytes of a read ---- */
 
 enum { READS = 6, READ_VERSIONS = 6 };
@@ -302,6 +324,7 @@ int main(void)
         STORY(read_repair_brings_the_old_values, WITHOUT(reduced_stored)),
         STORY(a_cached_register_serves_no_snapshot, 0),
         STORY(values_go_with_their_snapshots, 0),
+        STORY(a_moved_value_is_noted_once, 0),
         STORY(a_cold_read_receives_no_other_values, 0),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
