@@ -91,6 +91,7 @@ struct content {
     size_t frozen;              /* leading log entries that are being published */
     uint64_t logged, published; /* changes so far; those that no longer await publication */
     uint64_t closed;            /* a close has returned without publishing the changes up to this */
+    uint64_t initial;           /* see content_defer_initial_attributes() */
     uint64_t lost_from, lost;   /* the changes in (lost_from, lost] were the last to be lost */
     uint64_t unwatched;         /* no program would learn of the loss of the changes up to this */
     struct changers changers;
@@ -337,8 +338,11 @@ void content_require_xattr(struct content *content, const char *name);
 void content_publish_later(struct content *content, unsigned ms);
 /* For a close that returns at once: publishes after EMPTY_DELAY_MS, unless that happens earlier. */
 void content_defer_close(struct content *content);
-/* Returns true if such a close has left changes unpublished. It then calls `done` when their
- * publication has ended, never before returning. The delay is not cut short. */
+/* Publishes the logged changes, which must all be CHANGE_SETs of an empty file, after
+ * ATTRIBUTES_DELAY_MS, unless that happens earlier. Later writes keep their own delay. */
+void content_defer_initial_attributes(struct content *content);
+/* Returns true if one of the two functions above has left changes unpublished. It then calls `done`
+ * when their publication has ended, never before returning. The delay is not cut short. */
 bool content_wait_deferred_close(struct content *content, waitq_fn *done, void *arg);
 /* Publishes the logged changes of mode, owner, ACL and times, and calls `done` (may be NULL). While
  * the contents are being replaced, these changes are applied to the published contents, as far as

@@ -123,6 +123,15 @@ bool change_is_of_attributes(const struct change *change)
             slice_equal(blob_slice(change->name), slice_str(ACL_ACCESS)));
 }
 
+size_t changes_leading_sets(const struct changes *changes)
+{
+    size_t count = 0;
+    while (count < changes->count && changes->items[count].type == CHANGE_SET &&
+           !changes->items[count].awaited)
+        count++;
+    return count;
+}
+
 /* A write must not clear the set-id bits of a later chmod that overtakes it. */
 static void forget_overridden_clears(struct changes *changes)
 {

@@ -83,6 +83,8 @@ bool changes_only_append(const struct changes *changes, size_t count, uint64_t s
 
 /* Returns true for a change of mode, owner, access ACL or times. */
 bool change_is_of_attributes(const struct change *change);
+/* Returns the number of CHANGE_SETs at the front of the log for which no caller waits. */
+size_t changes_leading_sets(const struct changes *changes);
 /* Moves the changes of attributes to the front of the log, and returns their number. Each leaves
  * its mtime and ctime in its old place, where they override those of earlier writes. */
 size_t changes_hoist_attributes(struct changes *changes);

@@ -128,6 +128,12 @@ void content_defer_close(struct content *content)
     content_publish_later(content, EMPTY_DELAY_MS);
 }
 
+void content_defer_initial_attributes(struct content *content)
+{
+    content->initial = content->logged;
+    content_publish_attributes_later(content);
+}
+
 struct close_wait {
     struct content *content;
     uint64_t closed;
@@ -149,25 +155,48 @@ static void close_wait_on_due(void *arg)
 /* An earlier publication would show an empty file where a program is about to write its output. */
 bool content_wait_deferred_close(struct content *content, waitq_fn *done, void *arg)
 {
-    if (content->published >= content->closed || content->held)
+    uint64_t deferred = max_u64(content->closed, content->initial);
+    if (content->published >= deferred || content->held)
         return false;
     uint64_t now_ns = fs_now_ns(content->fs);
     uint64_t left_ns = content->timer ? content->timer_ns - min_u64(content->timer_ns, now_ns) : 0;
-    struct close_wait wait = {content_ref(content), content->closed, done, arg};
-    fs_pause(content->fs, (unsigned)min_u64(left_ns / 1000000, EMPTY_DELAY_MS), close_wait_on_due,
+    unsigned delay_ms = content->published < content->closed ? EMPTY_DELAY_MS : ATTRIBUTES_DELAY_MS;
+    struct close_wait wait = {content_ref(content), deferred, done, arg};
+    fs_pause(content->fs, (unsigned)min_u64(left_ns / 1000000, delay_ms), close_wait_on_due,
              base_copy(&wait, sizeof wait));
     return true;
 }
 
+/* Returns true if the log has the initial attributes, and then only changes of other kinds. */
+static bool has_data_after_initial(const struct content *content)
+{
+    size_t leading = changes_leading_sets(&content->log);
+    for (size_t i = leading; i < content->log.count; i++)
+        if (change_is_of_attributes(&content->log.items[i]))
+            return false;
+    return content->published < content->initial && leading < content->log.count;
+}
+
+/* Returns the least that must be published so that other mounts see the logged attributes. */
+static enum publish_scope attributes_scope(const struct content *content)
+{
+    if (!content_dirty(content))
+        return PUBLISH_ALL;
+    if (content->replacing)
+        return PUBLISH_ATTRIBUTES;
+    return has_data_after_initial(content) ? PUBLISH_INITIAL : PUBLISH_ALL;
+}
+
 void content_publish_attributes(struct content *content, waitq_fn *done, void *arg)
 {
-    if (!content->replacing || !content_dirty(content)) {
+    enum publish_scope scope = attributes_scope(content);
+    if (scope == PUBLISH_ALL) {
         content_publish(content, done, arg);
         return;
     }
     assert(content->publication == NULL);
     waitq_add(&content->waiters, done, arg);
-    publication_begin(content, PUBLISH_ATTRIBUTES);
+    publication_begin(content, scope);
 }
 
 static void attributes_on_turn(void *arg, int error)
@@ -359,8 +388,13 @@ void publish_replay(struct publication *publication)
 static void freeze_attributes(struct publication *publication)
 {
     struct content *content = publication->content;
-    publication->upto = content->published;
-    content->frozen = changes_hoist_attributes(&content->log);
+    if (publication->scope == PUBLISH_INITIAL) {
+        publication->upto = max_u64(content->published, content->initial);
+        content->frozen = changes_leading_sets(&content->log);
+    } else {
+        publication->upto = content->published;
+        content->frozen = changes_hoist_attributes(&content->log);
+    }
     image_copy(&publication->target, &content->base.image);
     publish_replay(publication);
 }

@@ -61,6 +61,7 @@ enum publish_step { PUBLISH_STATES(OPERATION_ENUM) };
 /* The changes that a publication takes from the log. */
 enum publish_scope {
     PUBLISH_ALL,
+    PUBLISH_INITIAL,   /* those of content_defer_initial_attributes(), which begin the log */
     PUBLISH_ATTRIBUTES /* they overtake the others, so no change counts as published by it */
 };
 

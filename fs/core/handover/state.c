@@ -234,6 +234,7 @@ static void handle_state(struct state_io *io, struct handle *handle)
     STATE_FIELD(io, handle->signs.is_assumed);
     STATE_FIELD(io, handle->signs.start);
     STATE_FIELD(io, handle->signs.end);
+    STATE_FIELD(io, handle->has_deferred);
     state_end(io, group);
     if (!state_is_read(io))
         return;

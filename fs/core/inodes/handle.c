@@ -20,6 +20,14 @@ struct handle *handle_get(const struct fs *fs, uint64_t id)
     return pool_get(&fs->inodes->handles, id);
 }
 
+/* close(2) does not wait for RELEASE, so only FLUSH shows in time that the file may be closed. */
+struct handle *handle_of_creator(const struct inode *inode, uint32_t thread)
+{
+    struct handle *handle = inode->creator != 0 ? handle_get(inode->fs, inode->creator) : NULL;
+    bool is_open = handle != NULL && handle_writable(handle) && !handle->flushed;
+    return is_open && thread != 0 && handle->pid == thread ? handle : NULL;
+}
+
 void handle_count_paged(const struct handle *handle, int count)
 {
     struct inode *inode = handle->inode;
@@ -64,7 +72,7 @@ int handle_result(const struct handle *handle, int error, bool whole)
         return error;
     const struct content *content = handle->content;
     bool unreported = handle->failures_told != content->failures;
-    return unreported && (whole || handle->written) ? content->failure : 0;
+    return unreported && (whole || handle->written || handle->has_deferred) ? content->failure : 0;
 }
 
 int handle_mark_reported(struct handle *handle, int error)

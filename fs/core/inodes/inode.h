@@ -95,6 +95,7 @@ struct inode {
     uint32_t acl_withheld;     /* mode bits that the ACL in seen's file record withholds */
     struct list valued;        /* in fs->inodes->valued, when seen.value is kept */
     struct content *content;   /* open or with unpublished changes; else NULL */
+    uint64_t creator;          /* the handle that has created the file, perhaps closed; 0: none */
     uint64_t told;             /* the version whose attributes the kernel has; 0: none */
     struct dir_dentry told_at; /* a directory's dentry (inodes/dir_dentry.c) */
     struct path_prefetch way;
@@ -506,6 +507,7 @@ struct handle {
     struct redirection_signs signs;
     bool written, flushed, made, truncates, direct;
     bool unconfirmed;       /* no program has seen a result for its acknowledged changes yet */
+    bool has_deferred;      /* its opener's change of attributes has returned unpublished */
     bool reading;           /* has started reading, and has not reached the end */
     bool lock_lost;         /* another mount may have taken its lock */
     uint32_t pid;           /* the thread that opened it */
@@ -539,8 +541,8 @@ static inline bool handle_writable(const struct handle *handle)
     return (handle->flags & O_ACCMODE) != O_RDONLY;
 }
 /* Returns the result of an operation on the handle: `error`, or else a background failure that was
- * not yet reported to it. A handle that has not written gets such a failure only if `whole` is set,
- * as for fsync, which covers the whole file. `handle` may be NULL. */
+ * not yet reported to it. A handle that has neither written nor deferred a change gets one only if
+ * `whole` is set, as for fsync, which covers the whole file. `handle` may be NULL. */
 int handle_result(const struct handle *handle, int error, bool whole);
 /* Returns the error with which a new operation on the handle must fail, or 0: -EIO after a lost
  * lock, or else a background failure, as handle_result() does. If a chunk could not be stored, this
@@ -550,6 +552,10 @@ int handle_failure(const struct handle *handle);
  * Call it for a write or fsync, but not for FLUSH: a child process closes its inherited descriptors
  * at exec and exit without checking the result. */
 int handle_mark_reported(struct handle *handle, int error);
+
+/* Returns the writable handle with which `thread` has created the file, unless a descriptor of it
+ * has been closed. Otherwise returns NULL. */
+struct handle *handle_of_creator(const struct inode *inode, uint32_t thread);
 
 /* Call it when the handle ends. If no program has learned what has become of its changes, reports
  * their loss, now or when it happens. */

@@ -99,6 +99,17 @@ static void change_on_published(void *arg, int error)
     change_end(arg, error == 0 && content_is_unlinked(content) && !open ? -ESTALE : error);
 }
 
+/* Returns true if the file has more to publish than changes of its attributes. */
+static bool has_unpublished_data(const struct content *content)
+{
+    if (!content_dirty(content))
+        return false;
+    for (size_t i = 0; i < content->log.count; i++)
+        if (content->log.items[i].type != CHANGE_SET)
+            return true;
+    return !content->base.born || content->log.count == 0; /* its creation or promotion */
+}
+
 /* Changes are normally published before the reply. If a writer has unpublished changes, or the file
  * is being replaced through a handle, they follow later, and a failure is reported then. A change
  * that removes permissions never waits, unless the content is held for one atomic publication. */
@@ -108,7 +119,7 @@ static enum awaited awaited_of(const struct change_op *op)
     const struct change *change = &op->changes[0];
     bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
     bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
-    bool deferred = content->writers > 0 && content_dirty(content) &&
+    bool deferred = content->writers > 0 && has_unpublished_data(content) &&
                     (!content->publication || content->replacing);
     if (!deferred && !(op->by_handle && replaces))
         return AWAITS_ALL;
@@ -126,6 +137,29 @@ static bool sets_attributes(const struct change *change)
             (change->set & ~(unsigned)(CLEAR_SET_ID | CLEAR_SET_GID)) != 0);
 }
 
+/* Returns true if the changes set nothing but the mode, owner, group and times. */
+static bool is_plain_set(const struct change_op *op)
+{
+    return op->count == 1 && op->changes[0].type == CHANGE_SET;
+}
+
+/* tar and rsync set the attributes of a new file before they close it. If the file is still empty,
+ * such a change by its creator may join the close, unless it removes a permission. Returns true if
+ * the change was logged that way. An NFS server must not acknowledge it, and closes late. */
+static bool defer_to_close(struct change_op *op)
+{
+    struct content *content = op->content;
+    struct handle *creator = handle_of_creator(op->inode, op->thread);
+    if (creator == NULL || !is_plain_set(op) || op->fs->config.exports || content->held ||
+        content->publication || content_nameless(content) || content->view.attributes.size > 0 ||
+        has_unpublished_data(content) || change_restricts(&op->changes[0], &content->view))
+        return false;
+    log_changes(op, AWAITS_NOTHING);
+    creator->has_deferred = creator->unconfirmed = true;
+    content_defer_initial_attributes(content);
+    return true;
+}
+
 static void change_on_loaded(void *arg, int error);
 
 static void change_on_turn(void *arg, int error)
@@ -141,7 +175,7 @@ static void change_on_loaded(void *arg, int error)
     struct content *content = op->content;
     if (error == 0)
         error = content_is_lost(content) ? -ESTALE : change_check(op, &content->view);
-    if (error < 0) {
+    if (error < 0 || defer_to_close(op)) {
         change_end(op, error);
         return;
     }
@@ -294,6 +328,23 @@ static void change_on_read(void *arg, int error, const struct seen *seen)
         change_entry(op, seen);
 }
 
+/* ---- inline files, without reading their data ---- */
+
+/* The result lacks the data if it comes from the cached listing of the directory. */
+static void change_on_stat(void *arg, int error, const struct seen *seen)
+{
+    struct change_op *op = arg;
+    const struct content *content = op->inode->content;
+    if (error < 0 || !seen->brief)
+        change_on_read(op, error, seen);
+    else if (content != NULL && content->loaded && content_matches(content, seen))
+        change_content(op, NULL);
+    else
+        inode_revalidate(op->inode, change_on_read, op);
+}
+
+/* ---- beginning ---- */
+
 static void change_begin(void *arg, int error)
 {
     struct change_op *op = arg;
@@ -303,6 +354,8 @@ static void change_begin(void *arg, int error)
         change_content(op, NULL);
     else if (inode_is_unlinked(inode) && inode->content == NULL)
         change_locally(op);
+    else if (inode->seen.kind == TOYSTORE_FILE && is_plain_set(op))
+        inode_revalidate_attr(inode, 0, change_on_stat, op);
     else
         inode_revalidate(inode, change_on_read, op);
 }

@@ -1,6 +1,7 @@
 /* deferred: publishes the changes that a file system has acknowledged but put off, so that a
  * snapshot has them (PROTOCOL 12, "Deferred changes"). These are files whose close did not wait,
- * and the times of directories. Reports to the counters of quotas are put off too. */
+ * the initial attributes of new files, and the times of directories. Reports to the counters of
+ * quotas are put off too. */
 #ifndef TOYSTORE_FS_REQUESTS_DEFERRED_H
 #define TOYSTORE_FS_REQUESTS_DEFERRED_H
 

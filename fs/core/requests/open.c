@@ -114,6 +114,7 @@ static void answer_open(struct opening *opening)
     content_count_handles(content, handle_writable(handle), 0);
     struct fs_answer answer = {.handle = handle->id, .open = how_to_read(handle)};
     if (opening->made) {
+        inode->creator = handle->id;
         inode_count_lookup(inode);
         inode_reply_attr(inode, &answer.attr);
         answer.unsure = !inode_grant_attr(inode);
