@@ -232,7 +232,11 @@ enum toystore_change {
     TOYSTORE_SET_VALUE = 1, /* value as given; attributes and extra kept from a file that is there,
                                default ones otherwise; a directory there is IS_DIRECTORY */
     TOYSTORE_DELETE = 2,    /* a tombstone; extra as given */
-    TOYSTORE_TOUCH = 3 /* only raises atime, mtime, ctime to those given; NOT_FOUND when absent */
+    TOYSTORE_TOUCH = 3, /* only raises atime, mtime, ctime to those given; NOT_FOUND when absent */
+    /* Permission bits, owner, group and times as given; all else is kept from the version that
+     * `match` names first. Needs IF_MATCH. CONFLICT unless that version is a TOYSTORE_FILE.
+     * UNAVAILABLE before protocol version 9. */
+    TOYSTORE_SET_ATTRIBUTES = 4
 };
 
 struct toystore_request {

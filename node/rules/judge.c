@@ -71,6 +71,41 @@ static enum toystore_status touch(const struct version *old, const struct judge_
     return TOYSTORE_OK;
 }
 
+/* Returns the visible version that the put names first, or NULL. */
+static const struct version *first_named(const struct visible *visible, const struct judge_put *put)
+{
+    if (put->condition != TOYSTORE_IF_MATCH || put->match_count == 0)
+        return NULL;
+    for (size_t i = 0; i < visible->count; i++)
+        if (op_id_equal(&visible->versions[i]->op, &put->match[0]))
+            return visible->versions[i];
+    return NULL;
+}
+
+/* The caller has chosen the attributes for one version, so the value must come from that version,
+ * even if the name shows a sibling. The flags stay, and with them the content version. */
+static enum toystore_status set_attributes(const struct version *old, const struct judge_put *put,
+                                           struct version *version)
+{
+    if (!old || old->kind != TOYSTORE_FILE)
+        return TOYSTORE_CONFLICT;
+    const struct toystore_attributes *from = &put->attributes;
+    struct toystore_attributes *to = &version->attributes;
+    version->kind = old->kind;
+    version->value = old->value;
+    version->extra = old->extra;
+    *to = old->attributes;
+    to->mode = (to->mode & (uint32_t)S_IFMT) | (from->mode & (uint32_t)ALLPERMS);
+    to->uid = from->uid;
+    to->gid = from->gid;
+    to->atime_ns = from->atime_ns;
+    to->mtime_ns = from->mtime_ns;
+    to->ctime_ns = from->ctime_ns;
+    if (no_file(to))
+        to->file = op_to_public(old->op);
+    return TOYSTORE_OK;
+}
+
 /* A put of a directory leaves its entries where they are, unless it says where that is; also one by a
  * member that has not heard yet that directories move. Those of a new one stand apart, where the
  * asker knows that, so that no path becomes a prefix twice. */
@@ -116,6 +151,9 @@ enum toystore_status judge_change(const struct record *base, const struct judge_
         break;
     case TOYSTORE_TOUCH:
         status = touch(old, put, &version);
+        break;
+    case TOYSTORE_SET_ATTRIBUTES:
+        status = set_attributes(first_named(&visible, put), put, &version);
         break;
     }
     if (status != TOYSTORE_OK)

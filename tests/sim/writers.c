@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { WRITERS = 3, SHUFFLERS = 2, WORKERS = WRITERS + SHUFFLERS, FILES = 4 };
+enum { WRITERS = 3, SHUFFLERS = 2, OWNERS = 3, WORKERS = WRITERS + SHUFFLERS + OWNERS, FILES = 4 };
 enum { SIBLING_FILES_MAX = 40, SIBLING_NAME_SIZE = 80 };
 enum { LINES_MAX = 2000, UNSYNCED_MAX = 8, NAME_SIZE = 8, LONG_LINE = 20000, READ_SIZE = 1 << 16 };
 
@@ -196,7 +196,79 @@ static void move(struct writer *writer)
                   dice == 1 ? FS_RENAME_EXCHANGE : FS_RENAME_NOREPLACE, moved, writer);
 }
 
-/* ---- both look at the names first, as the kernel does ---- */
+/* ---- attribute puts ----
+ *
+ * The logs soon get file records, so these workers have an inline file of their own, which they
+ * replace and delete. Its content is the number of its owner. After a lookup, they set its group to
+ * that number. Another content or group shows that a change has mixed two files. */
+
+static const char owned_name[] = "owned";
+
+static void owned_submit(struct writer *writer, struct toystore_request request,
+                         toystore_done_fn *done)
+{
+    const struct store_face *face = &writer->mount->face;
+    if (request.type != TOYSTORE_LIST)
+        request.key = (struct toystore_bytes){owned_name, sizeof owned_name - 1};
+    face->submit(face->arg, &request, done, writer);
+}
+
+static void owned_on_result(void *arg, const struct toystore_result *result)
+{
+    struct writer *writer = arg;
+    struct sim *sim = writer->mount->sim;
+    for (size_t i = 0; i < result->version_count; i++) {
+        const struct toystore_version *version = &result->versions[i];
+        uint32_t uid = version->attributes.uid, gid = version->attributes.gid;
+        if (version->kind == TOYSTORE_FILE &&
+            (!slice_equal(slice_public(version->value), slice_of(&uid, sizeof uid)) ||
+             (gid != 0 && gid != uid)))
+            sim_fail(sim, "the file of owner %u has the wrong content, or the group %u", uid, gid);
+    }
+    rest(sim, writer);
+}
+
+static void owned_on_changed(void *arg, const struct fs_answer *answer)
+{
+    (void)answer;
+    owned_submit(arg, (struct toystore_request){.type = TOYSTORE_GET}, owned_on_result);
+}
+
+static void owned_on_found(void *arg, const struct fs_answer *answer)
+{
+    struct writer *writer = arg;
+    if (answer->error < 0)
+        rest(writer->mount->sim, writer);
+    else
+        fs_setattr(writer->mount->fs, answer->node, 0,
+                   &(struct stat){.st_gid = answer->attr.st_uid}, FS_SET_GID, user,
+                   owned_on_changed, writer);
+}
+
+static void owned_on_listed(void *arg, const struct toystore_result *result)
+{
+    struct writer *writer = arg;
+    (void)result; /* without the listing, the lookup reads the file */
+    fs_lookup(writer->mount->fs, FS_ROOT, owned_name, user, owned_on_found, writer);
+}
+
+static void owned_begin(struct sim *sim, struct writer *writer)
+{
+    uint32_t uid = (uint32_t)between(sim, 1, UINT16_MAX);
+    uint64_t dice = between(sim, 0, 7);
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .exclusive = true,
+                                   .change = dice == 0 ? TOYSTORE_DELETE : TOYSTORE_SET,
+                                   .kind = TOYSTORE_FILE,
+                                   .attributes = {.mode = S_IFREG | 0644, .uid = uid},
+                                   .value = {&uid, sizeof uid}};
+    if (dice < 3)
+        owned_submit(writer, put, owned_on_result);
+    else
+        owned_submit(writer, (struct toystore_request){.type = TOYSTORE_LIST}, owned_on_listed);
+}
+
+/* ---- the others look at the names first, as the kernel does ---- */
 
 static void look_up(struct writer *writer);
 
@@ -243,7 +315,10 @@ static void begin(struct sim *sim, struct sim_event *event)
     writer->left = (unsigned)between(sim, 1, 12);
     writer->names[0] = (unsigned)between(sim, 0, FILES - 1);
     writer->names[1] = (writer->names[0] + (unsigned)between(sim, 1, FILES - 1)) % FILES;
-    look_up(writer);
+    if (writer >= &movers->writers->workers[WRITERS + SHUFFLERS])
+        owned_begin(sim, writer);
+    else
+        look_up(writer);
 }
 
 void writers_start(struct sim *sim)

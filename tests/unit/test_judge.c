@@ -211,6 +211,83 @@ static void touch_raises_times_and_needs_something_there(void **state)
     end(&f);
 }
 
+/* Makes the put one of attributes, over the version `over`. */
+static void sets_attributes(struct fixture *f, const struct op_id *over)
+{
+    f->put.change = TOYSTORE_SET_ATTRIBUTES;
+    f->put.condition = TOYSTORE_IF_MATCH;
+    f->put.match = over;
+    f->put.match_count = 1;
+    f->put.attributes = (struct toystore_attributes){.mode = 0044711,
+                                                     .uid = 1,
+                                                     .gid = 2,
+                                                     .flags = 3,
+                                                     .size = 4,
+                                                     .atime_ns = 5,
+                                                     .mtime_ns = 6,
+                                                     .ctime_ns = 7,
+                                                     .file = {.sequence = 8}};
+}
+
+static void an_attribute_put_keeps_the_rest_of_the_file(void **state)
+{
+    (void)state;
+    struct fixture f;
+    begin(&f);
+    stands(&f, TOYSTORE_FILE, "old");
+    struct version *old = &f.base.reg.version;
+    old->attributes = (struct toystore_attributes){
+        .mode = 0100640, .flags = 0xabc00, .size = 3, .mtime_ns = 50, .file = {.sequence = 99}};
+    sets_attributes(&f, &old->op);
+    assert_int_equal(say(&f), VERDICT_APPLY);
+    const struct version *version = &f.said.record.reg.version;
+    const struct toystore_attributes *now = &version->attributes;
+    assert_true(now->mode == 0104711 && now->uid == 1 && now->gid == 2);
+    assert_true(now->atime_ns == 5 && now->mtime_ns == 6 && now->ctime_ns == 7);
+    assert_true(now->flags == 0xabc00 && now->size == 3 && now->file.sequence == 99);
+    assert_true(slice_equal(version->value, slice_str("old")));
+    assert_true(slice_equal(version->extra, slice_str("extra")));
+    old->attributes.file = (struct toystore_op){0}; /* then its op is its FILEID */
+    assert_int_equal(say(&f), VERDICT_APPLY);
+    assert_int_equal(now->file.sequence, old->op.sequence);
+    end(&f);
+}
+
+static void an_attribute_put_needs_the_inline_file_that_it_names(void **state)
+{
+    (void)state;
+    for (int kind = TOYSTORE_TOMBSTONE; kind <= TOYSTORE_INTERNAL; kind++) {
+        struct fixture f;
+        begin(&f);
+        stands(&f, (enum toystore_kind)kind, "old");
+        sets_attributes(&f, &f.base.reg.version.op);
+        if (kind == TOYSTORE_FILE)
+            f.put.condition = TOYSTORE_ALWAYS;
+        assert_int_equal(say(&f), VERDICT_REFUSED);
+        assert_int_equal(f.said.answer, TOYSTORE_CONFLICT);
+        end(&f);
+    }
+}
+
+static void an_attribute_put_takes_no_value_from_a_sibling(void **state)
+{
+    (void)state;
+    struct sloppy siblings[2] = {
+        {.version = {.op = op_of(3, 1), .kind = TOYSTORE_FILE, .value = slice_str("one")}},
+        {.version = {.op = op_of(4, 1), .kind = TOYSTORE_FILE, .value = slice_str("two")}}};
+    for (size_t i = 0; i < ARRAY_COUNT(siblings); i++) {
+        struct fixture f;
+        begin(&f);
+        f.base.sloppy = siblings;
+        f.base.sloppy_count = 2;
+        sets_attributes(&f, &siblings[i].version.op);
+        assert_int_equal(say(&f), VERDICT_APPLY);
+        assert_true(slice_equal(f.said.record.reg.version.value, siblings[i].version.value));
+        assert_false(version_covers(&f.said.record.reg.version, &siblings[!i].version.op));
+        end(&f);
+    }
+}
+
 static void only_named_siblings_are_covered(void **state)
 {
     (void)state;
@@ -408,6 +485,9 @@ int main(void)
         cmocka_unit_test(a_raw_put_keeps_what_a_file_has),
         cmocka_unit_test(a_raw_put_does_not_replace_a_directory),
         cmocka_unit_test(touch_raises_times_and_needs_something_there),
+        cmocka_unit_test(an_attribute_put_keeps_the_rest_of_the_file),
+        cmocka_unit_test(an_attribute_put_needs_the_inline_file_that_it_names),
+        cmocka_unit_test(an_attribute_put_takes_no_value_from_a_sibling),
         cmocka_unit_test(only_named_siblings_are_covered),
         cmocka_unit_test(a_sibling_of_its_own_session_must_be_named),
         cmocka_unit_test(what_leaves_recent_is_covered_until_the_next_collection),

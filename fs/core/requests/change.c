@@ -1,5 +1,6 @@
 /* change: changes the attributes, size or extended attributes of an inode. For a regular file the
- * change goes into its log. For a directory, symlink or special file it is one put of the entry. */
+ * change goes into its log. For a directory, symlink or special file it is one put of the entry, as
+ * it is for the attributes of a closed inline file whose data this mount does not have. */
 #include "fs/core/entries/dir_prefix.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/quotas/quotas.h"
@@ -330,6 +331,79 @@ static void change_on_read(void *arg, int error, const struct seen *seen)
 
 /* ---- inline files, without reading their data ---- */
 
+static void attributes_on_loaded(void *arg, int error)
+{
+    (void)error; /* the change is published, and the next request revalidates the file */
+    change_end(arg, 0);
+}
+
+static void attributes_on_reread(void *arg, int error, const struct seen *seen)
+{
+    struct change_op *op = arg;
+    if (error == 0 && kind_is_file(seen->kind))
+        content_revalidate(op->content, seen, false, attributes_on_loaded, op);
+    else
+        attributes_on_loaded(op, error);
+}
+
+/* If the put was not applied, the change starts again with a read of the whole file. A process that
+ * has opened the file meanwhile may hold the replaced version, and must see the change too. */
+static void attributes_on_put(void *arg, const struct toystore_result *result)
+{
+    struct change_op *op = arg;
+    struct inode *inode = op->inode;
+    if (result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_TOO_LATE ||
+        result->status == TOYSTORE_RETIRED) {
+        inode_revalidate(inode, change_on_read, op);
+        return;
+    }
+    if (result->status != TOYSTORE_OK) {
+        inode_expire(inode);
+        change_end(op, error_of(result));
+        return;
+    }
+    op->seen.op = result->op;
+    inode_cache_own_put(inode, &op->seen);
+    if (inode->content == NULL) {
+        change_end(op, 0);
+        return;
+    }
+    op->content = inode_content(inode);
+    inode_revalidate(inode, attributes_on_reread, op);
+}
+
+/* Changes the attributes of the version `seen`, and leaves its data to the replicas. Like a
+ * publication, the put may become sloppy. */
+static void put_attributes(struct change_op *op, const struct seen *seen)
+{
+    struct change change = op->changes[0];
+    struct image image = {.attributes = seen->attributes};
+    if (change.time_ns == 0)
+        change.time_ns = fs_wall_ns(op->fs);
+    image_apply(&image, &change);
+    seen_take(&op->seen, seen);
+    op->seen.attributes = image.attributes;
+    image_free(&image);
+    struct toystore_request request = {.type = TOYSTORE_PUT,
+                                       .key = bytes_of(inode_key(op->inode)),
+                                       .condition = TOYSTORE_IF_MATCH,
+                                       .match = &op->seen.op,
+                                       .match_count = 1,
+                                       .change = TOYSTORE_SET_ATTRIBUTES,
+                                       .kind = TOYSTORE_FILE,
+                                       .attributes = op->seen.attributes};
+    fs_submit(op->fs, &request, attributes_on_put, op);
+}
+
+/* A content has its own publications. They also clear the mark of a rename in `extra`, and replace
+ * equal siblings. */
+static bool may_put_attributes(const struct change_op *op, const struct seen *seen)
+{
+    return seen->kind == TOYSTORE_FILE && blob_slice(seen->extra).size == 0 &&
+           seen->equal == NULL && op->inode->content == NULL &&
+           fs_allows(op->fs, PROTOCOL_ATTRIBUTE_PUTS);
+}
+
 /* The result lacks the data if it comes from the cached listing of the directory. */
 static void change_on_stat(void *arg, int error, const struct seen *seen)
 {
@@ -339,6 +413,8 @@ static void change_on_stat(void *arg, int error, const struct seen *seen)
         change_on_read(op, error, seen);
     else if (content != NULL && content->loaded && content_matches(content, seen))
         change_content(op, NULL);
+    else if (may_put_attributes(op, seen))
+        put_attributes(op, seen);
     else
         inode_revalidate(op->inode, change_on_read, op);
 }

@@ -34,8 +34,12 @@ static enum toystore_status check_words(const struct toystore_request *request, 
     const char *wrong = NULL;
     if (request->condition > TOYSTORE_IF_MATCH)
         wrong = "condition";
-    else if (request->change > TOYSTORE_TOUCH)
+    else if (request->change > TOYSTORE_SET_ATTRIBUTES)
         wrong = "change";
+    else if (request->change == TOYSTORE_SET_ATTRIBUTES &&
+             (request->type != TOYSTORE_PUT || request->condition != TOYSTORE_IF_MATCH ||
+              request->match_count == 0 || request->value.size + request->extra.size > 0))
+        wrong = "a change of attributes is a put that names a version, and has no value or extra";
     else if (request->kind > TOYSTORE_INTERNAL)
         wrong = "kind";
     else if (request->match_count > MATCH_MAX)
@@ -71,6 +75,9 @@ static const char *missing_feature(const struct core *core, const struct toystor
     if ((request->type == TOYSTORE_LINK || request->type == TOYSTORE_FOOTPRINT ||
          (stores && key_chunk_format(key) != 0)) &&
         !protocol_allows(core, PROTOCOL_FRAMES))
+        return "an older toystore is still in the cluster";
+    if (request->change == TOYSTORE_SET_ATTRIBUTES &&
+        !protocol_allows(core, PROTOCOL_ATTRIBUTE_PUTS))
         return "an older toystore is still in the cluster";
     if (stores && key_is_coded(key) && (view_newest(core)->stripe == 0 || request->value.size == 0))
         return "the cluster has no stripe for erasure coding; see toystore config stripe";

@@ -190,7 +190,7 @@ static bool read_call(struct arena *arena, struct slice params, struct toystore_
 {
     struct call_request call;
     if (!call_request_decode(params, &call) || !is_called(call.type) ||
-        call.condition > TOYSTORE_IF_MATCH || call.change > TOYSTORE_TOUCH ||
+        call.condition > TOYSTORE_IF_MATCH || call.change > TOYSTORE_SET_ATTRIBUTES ||
         call.kind > TOYSTORE_INTERNAL || call.strict > 2)
         return false;
     *request = (struct toystore_request){.type = (enum toystore_request_type)call.type,

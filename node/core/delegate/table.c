@@ -51,6 +51,9 @@ enum toystore_status held_version_judge(struct core *core, const struct held_ver
                                           .value = slice_public(shown->value),
                                           .extra = slice_public(shown->extra)}};
     struct judge_put judged = {.op = {.id = core_op_new(core), .time_us = core_hybrid_us(core)},
+                               .condition = put->condition,
+                               .match = &base.reg.version.op, /* the condition holds */
+                               .match_count = put->match_count > 0,
                                .change = put->change,
                                .kind = put->kind,
                                .attributes = put->attributes,

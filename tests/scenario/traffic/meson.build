@@ -1,5 +1,5 @@
 # The messages and bytes that operations cost.
-foreach name : ['anti_entropy', 'chunk_retries', 'deltas', 'epochs', 'hints', 'former_replica', 'relay', 'removal', 'small_changes']
+foreach name : ['anti_entropy', 'attribute_puts', 'chunk_retries', 'deltas', 'epochs', 'hints', 'former_replica', 'relay', 'removal', 'small_changes']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'traffic/' + name: program}

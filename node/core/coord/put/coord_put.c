@@ -408,7 +408,7 @@ static void forward_fail(struct core *core, const struct rpc_request *request, u
 
 static bool known_words(const struct forward_request *forward)
 {
-    return forward->condition <= TOYSTORE_IF_MATCH && forward->change <= TOYSTORE_TOUCH &&
+    return forward->condition <= TOYSTORE_IF_MATCH && forward->change <= TOYSTORE_SET_ATTRIBUTES &&
            forward->kind <= TOYSTORE_INTERNAL && forward->op.id.sequence != 0;
 }
 

@@ -112,6 +112,7 @@ static bool needs_value(const struct coord_put *put)
     const struct record *base = &put->call.tally.base;
     bool directory = base->has_register && base->reg.version.kind == TOYSTORE_DIRECTORY;
     return put->judgement.verdict != VERDICT_APPLY || put->put.change == TOYSTORE_TOUCH ||
+           put->put.change == TOYSTORE_SET_ATTRIBUTES ||
            (directory && put->put.change != TOYSTORE_DELETE);
 }
 
