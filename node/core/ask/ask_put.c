@@ -112,7 +112,7 @@ void ask_leave_line(struct core *core, struct ask_put *put)
  * entries stand. */
 static bool follows(const struct toystore_request *request)
 {
-    return request->change == TOYSTORE_TOUCH ||
+    return request->change == TOYSTORE_TOUCH || request->change == TOYSTORE_SET_ATTRIBUTES ||
            (request->kind == TOYSTORE_DIRECTORY && request->condition != TOYSTORE_IF_ABSENT);
 }
 
@@ -121,7 +121,12 @@ static bool shows(const struct core *core, struct ask_put *put, struct record *r
 {
     const struct toystore_request *request = &put->request;
     struct record base = {0};
+    struct op_id first =
+        request->match_count > 0 ? op_from_public(request->match[0]) : (struct op_id){0};
     struct judge_put judged = {.op = put->name,
+                               .condition = request->condition,
+                               .match = &first,
+                               .match_count = request->match_count > 0,
                                .node = put->coordinator,
                                .change = request->change,
                                .kind = request->kind,
@@ -156,6 +161,9 @@ static void tell_memory(struct core *core, struct ask_put *put)
                  shows(core, put, &record);
     if (known)
         listing_of(&record, &listing);
+    /* A previous record that was made from a listing has the size, but not the value. */
+    if (known && follows(&put->request) && put->put.stood.size == 0)
+        listing.attributes.size = record.reg.version.attributes.size;
     bool has_value = known && listing.plain && has_own_value(put, &record);
     if (known && (put->put.held || has_value))
         record_encode(&bytes, &record);
