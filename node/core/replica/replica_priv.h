@@ -33,6 +33,7 @@ struct op_body {
         BODY_NONE,             /* the stored record is no head */
         BODY_IN_RECORD,        /* the stored record is not yet converted; work sees it as a head */
         BODY_UNKNOWN_TO_STORE, /* neither stored nor listed as missing */
+        BODY_UNCHECKED,        /* the body store was not asked, since the body is left alone */
         BODY_MISSING,
         BODY_STORED
     } state;
