@@ -3,6 +3,7 @@
 #include "snapshots/take.h"
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
+#include "core/replica/retained.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "../sim/body_model.h"
@@ -241,6 +242,35 @@ static bool the_next_replica_frees_a_chunk_with_its_snapshot(void)
     return !has_body(next, 0);
 }
 
+/* Node 1 has lost one body, and can fetch it only after the deletion. */
+static void a_deletion_does_not_check_a_body_that_a_snapshot_keeps(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    store_chunks(CHUNKS);
+    take(0, "keeps");
+    cluster_lose(METHOD_BODY, true);
+    cluster_body(1, chunk_key(0))->state = MODEL_BAD_UNNOTICED;
+    assert_int_equal(fetch(1, 0), TOYSTORE_OK);
+    uint64_t checks = cluster_bodies(2)->checks;
+    for (unsigned i = 0; i < CHUNKS; i++)
+        delete_chunk(0, i);
+    cluster_run_ms(100);
+    assert_int_equal(retained_chunk_count(cluster_core(2)), CHUNKS);
+    assert_int_equal(cluster_bodies(2)->checks, checks);
+    assert_false(has_body(1, 0));
+
+    cluster_lose(METHOD_BODY, false);
+    cluster_run_ms(MINUTE_MS);
+    for (unsigned node = 0; node < 3; node++)
+        assert_int_equal(body_count(node), CHUNKS);
+    put_settings(history_turn_off);
+    cluster_run_ms(3 * MINUTE_MS);
+    for (unsigned node = 0; node < 3; node++)
+        assert_int_equal(body_count(node), 0);
+    cluster_stop();
+}
+
 /* Node a asks b and c whether they keep a chunk. While the request to c is delayed, b hands the
  * chunk back to a, and then becomes a replica again, without a body. Returns whether a still has
  * its body after c has answered. */
@@ -317,6 +347,7 @@ int main(void)
         RULE_TEST(a_body_that_arrives_after_the_deletion_is_dropped, fill_headless),
         RULE_TEST(the_next_replica_frees_a_chunk_with_its_snapshot, deletion_local),
         RULE_TEST(keeps_its_body_after_late_answers, give_viewless),
+        cmocka_unit_test(a_deletion_does_not_check_a_body_that_a_snapshot_keeps),
         cmocka_unit_test(chunks_are_converted_once_all_members_are_upgraded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

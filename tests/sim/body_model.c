@@ -107,6 +107,7 @@ static bool load_or_check(struct body_model *model, const struct disk *index,
 {
     const struct blob *indexed = disk_get(index, DISK_BODIES, blob_slice(action->key));
     struct model_body *body = body_at(model, indexed);
+    model->checks += action->body_call.kind == BODY_CHECK;
     if (!seems_readable(model, body)) {
         bool absent = action->body_call.kind == BODY_CHECK && body != NULL &&
                       model->disks[body->disk] == DISK_ABSENT;

@@ -25,7 +25,7 @@ struct body_model {
     bool trusts_index;             /* a check does not notice a rollback */
     bool has_own_devices;          /* the bodies are not on the metadata device */
     bool is_tight;                 /* one more body would make snapshots expire */
-    uint64_t corrupt, scrubbed, bytes_read, drain_steps;
+    uint64_t corrupt, scrubbed, bytes_read, checks, drain_steps;
     struct body_report report;
 };
 

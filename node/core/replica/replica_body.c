@@ -7,6 +7,7 @@
  * only the head of a file chunk, and its body store never gets the key (PROTOCOL 25). */
 #include "core/members/protocol.h"
 #include "core/replica/replica_priv.h"
+#include "core/replica/retained.h"
 #include "core/state/body_store.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
@@ -102,6 +103,14 @@ static void check_on_done(struct core *core, const struct core_event *event, str
     stage_if_needed(core, op);
 }
 
+/* Returns true if the operation is a deletion that only marks the head, because a snapshot shows the
+ * chunk. Such chunks are old, so their rows in the body index are rarely cached. */
+static bool leaves_body_alone(const struct core *core, struct replica_op *op)
+{
+    return op->body.state == BODY_NONE && (op->body.flags & BODY_DURABLE) == 0 &&
+           is_tombstone(&op->work, op->work.incoming) && retained_keeps_chunk(core, &op->work);
+}
+
 void replica_body_prepare(struct core *core, struct replica_op *op)
 {
     struct replica_work *work = &op->work;
@@ -121,11 +130,15 @@ void replica_body_prepare(struct core *core, struct replica_op *op)
     }
     bool may_have_body = work->damaged || body->state == BODY_MISSING ||
                          (body->state != BODY_IN_RECORD && chunk_body_size(work->entry.record) > 0);
-    if (may_have_body)
+    if (!may_have_body) {
+        stage_if_needed(core, op);
+    } else if (leaves_body_alone(core, op)) {
+        body->state = BODY_UNCHECKED;
+        begin_work(core, op);
+    } else {
         body_check(core, work->key, body->flags & BODY_DURABLE,
                    resume_to(check_on_done, op->handle, 0));
-    else
-        stage_if_needed(core, op);
+    }
 }
 
 /* ---- after the work ---- */
@@ -138,6 +151,13 @@ static bool same_body(struct replica_work *work, struct slice head, struct slice
     const struct record *b = chunk_decode(&work->arena, other_head);
     return a != NULL && b != NULL && a->chunk.body_size == b->chunk.body_size &&
            a->reg.version.checksum == b->reg.version.checksum;
+}
+
+/* Returns true if the body store has the body, lists it as missing, or was not asked. */
+static bool store_may_know(const struct op_body *body)
+{
+    return body->state == BODY_STORED || body->state == BODY_MISSING ||
+           body->state == BODY_UNCHECKED;
 }
 
 static void change_body(struct replica_op *op, enum body_change_kind kind)
@@ -177,7 +197,7 @@ static int follow_head(struct replica_op *op)
         return stage_error;
     else if (replaced)
         change_body(op, BODY_RENEW);
-    else if (body->state != BODY_STORED && body->state != BODY_MISSING)
+    else if (!store_may_know(body))
         want_body(op);
     return 0;
 }
@@ -191,8 +211,7 @@ int replica_body_collect(struct core *core, struct replica_op *op)
         return 0;
     if (!work->drop && chunk_body_size(work->entry.record) > 0)
         status = follow_head(op);
-    else if ((body->state == BODY_STORED || body->state == BODY_MISSING) &&
-             (work->drop || !work->damaged))
+    else if (store_may_know(body) && (work->drop || !work->damaged))
         change_body(op, BODY_REMOVE);
     if (body->staged)
         body_unstage(core, body->ticket);

@@ -28,6 +28,9 @@ void retained_restore(struct core *core, struct slice meta_key, struct slice val
  * the earliest time of its deletion, so the fact reaches every later replica. Returns OK, or
  * INVALID for a malformed record. */
 enum toystore_status retained_immutable(struct core *core, struct replica_work *work);
+/* Returns true if the stored record is a chunk that a snapshot shows before the deletion in
+ * work->incoming. Changes nothing. */
+bool retained_keeps_chunk(const struct core *core, struct replica_work *work);
 /* Frees the chunk if it is marked as deleted and no snapshot shows it. Its note does that too, but
  * a repair of the database may have lost the note. */
 void retained_review(struct core *core, struct replica_work *work);

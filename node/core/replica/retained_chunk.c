@@ -85,13 +85,26 @@ void retained_chunk_free(struct core *core, struct replica_work *work, uint64_t 
     buf_free(&out);
 }
 
+static bool may_retain(const struct core *core)
+{
+    return !retention_is_off(&core->retention) && protocol_allows(core, PROTOCOL_PAST);
+}
+
+bool retained_keeps_chunk(const struct core *core, struct replica_work *work)
+{
+    struct copy incoming = {work->incoming, chunk_decode(&work->arena, work->incoming)};
+    struct retained_note note;
+    return may_retain(core) &&
+           retained_chunk_note(core, work, work->entry.record, deleted_at(incoming), &note);
+}
+
 /* Keeps a deleted chunk as the key's record, with a note in the index of retained items, if a
  * snapshot may need it. Returns true if the chunk stays. */
 static bool retain(struct core *core, struct replica_work *work, struct copy own, struct copy chunk,
                    uint64_t deleted_us)
 {
     struct retained_note note;
-    if (retention_is_off(&core->retention) || !protocol_allows(core, PROTOCOL_PAST))
+    if (!may_retain(core))
         return false;
     /* A snapshot that this node confirms later must lie after the deletion. */
     snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = deleted_us});
