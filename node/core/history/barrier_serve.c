@@ -88,11 +88,13 @@ void history_handle_barrier(struct core *core, const struct rpc_request *request
         return;
     if (in.step == BARRIER_RELEASE) {
         journal_release(core, (struct journal_mark){in.start, in.mark_ms});
+        verify_release(core, in.at_us);
         barrier_answer(core, call, TOYSTORE_OK, (struct obstacle){0});
         return;
     }
     /* This node may have missed the fence, and must not complete a put behind its mark. */
     snapshot_clock_observe(core, (struct snapshot_marks){.fence_us = in.at_us});
+    call->at_us = in.at_us;
     call->mark = journal_mark(core);
     if (in.step == BARRIER_FLUSH)
         disk_room(core, resume_to(flush_on_first_report, call->handle, TOYSTORE_OK));

@@ -1,6 +1,7 @@
 /* verify: walks through the journal, one page at a time; see verify.h. One walk serves all requests
  * that came before it began. The entries of verified keys are deleted, so a walk that fails or
- * takes too long leaves less to the next one. */
+ * takes too long leaves less to the next one. A walk that began only because a flush was slow is
+ * abandoned once the flushes have passed the barrier; its remaining entries stay in the journal. */
 #include "core/history/history_priv.h"
 #include "core/view/view.h"
 
@@ -35,9 +36,11 @@ static void walk_begin(struct core *core)
     struct verify *verify = &core->history->verify;
     struct list *link;
     verify->is_walking = false;
+    verify->at_us = 0;
     while ((link = list_pop_front(&verify->next)) != NULL) {
         struct history_call *call = container_of(link, struct history_call, link);
         verify->mark = call->mark;
+        verify->at_us = max_u64(verify->at_us, call->at_us);
         verify->is_walking = true;
         if (view_any_recovering(core)) /* it may have lost entries together with their writes */
             barrier_answer(core, call, TOYSTORE_MUTE, (struct obstacle){0});
@@ -89,7 +92,9 @@ static void walk_on_rows(struct core *core, const struct core_event *event, stru
 
 void verify_on_page(struct core *core, const struct obstacle *failure)
 {
-    if (failure == NULL && core->history->verify.after != NULL)
+    const struct verify *verify = &core->history->verify;
+    bool is_needed = verify->at_us != 0 || !list_empty(&verify->waiting);
+    if (failure == NULL && verify->after != NULL && is_needed)
         walk_scan(core);
     else
         walk_end(core, failure);
@@ -113,4 +118,24 @@ void verify_journal(struct core *core, struct history_call *call)
     timer_set_after_ms(core, &call->timer, ANSWER_MS, call_on_deadline);
     if (!verify->is_walking)
         walk_begin(core);
+}
+
+static void dismiss_calls(struct core *core, struct list *calls, uint64_t at_us)
+{
+    LIST_ITEMS (struct history_call, call, calls, link) {
+        if (call->at_us != at_us)
+            continue;
+        list_remove(&call->link);
+        barrier_answer(core, call, TOYSTORE_UNAVAILABLE,
+                       (struct obstacle){CAUSE_VERIFYING, core->id});
+    }
+}
+
+void verify_release(struct core *core, uint64_t at_us)
+{
+    struct verify *verify = &core->history->verify;
+    dismiss_calls(core, &verify->waiting, at_us);
+    dismiss_calls(core, &verify->next, at_us);
+    if (verify->at_us == at_us)
+        verify->at_us = 0;
 }

@@ -14,6 +14,7 @@ struct verify_page;
 struct verify {
     struct list waiting, next; /* calls for the running walk, and those that came later */
     struct journal_mark mark;  /* of the running walk */
+    uint64_t at_us;            /* the latest snapshot that it serves; 0 once that is released */
     bool is_walking;
     uint64_t began_us;
     uint64_t squeezed_us;     /* when a node that is short of space last took a repair */
@@ -29,6 +30,9 @@ void verify_free(struct verify *verify);
 /* Verifies the entries before call->mark, and then answers the Barrier request `call`. If that
  * takes too long for the request, answers with the obstacle, and goes on. */
 void verify_journal(struct core *core, struct history_call *call);
+/* Notes that the barrier of the snapshot at `at_us` is passed, and answers its open requests with
+ * UNAVAILABLE. A walk that serves no other barrier ends after its page. */
+void verify_release(struct core *core, uint64_t at_us);
 
 /* Opens a page with the journal's rows of EVENT_SCANNED. Calls verify_on_page() once, possibly
  * before it returns. */
