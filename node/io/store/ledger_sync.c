@@ -111,6 +111,9 @@ static void on_synced(uv_work_t *work, int status)
         packs_synced(ledger->bodies.packs, ledger->bodies.synced);
     }
     ledger_reclaim_if_due(ledger);
+    /* A change of the block size writes to the disk, so it waits while that is full. */
+    if (ledger->store->ops == &store_rocksdb && ledger->room >= ledger->reserve)
+        rocksdb_set_replicated(ledger->store, core_is_replicated(ledger->driver->core));
     ledger_sync_wanted(ledger);
     arm(ledger);
 }

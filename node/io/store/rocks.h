@@ -20,8 +20,10 @@ enum { ROCKS_FILES = TOYSTORE_SPACES, ROCKS_FAMILIES };
 /* Owned by rocks_options.c. */
 struct rocks_sizes {
     struct cache_budget budget;
-    uint64_t workspace;      /* see rocks_workspace() */
-    uint64_t memtable_bytes; /* of each family */
+    uint64_t workspace;        /* see rocks_workspace() */
+    uint64_t memtable_bytes;   /* of each family */
+    atomic_bool is_replicated; /* any thread may set it, for the next rocks_resize() */
+    bool has_large_blocks;     /* in the tables that are written from now on */
 };
 
 struct rocks {
@@ -60,8 +62,8 @@ void rocks_options_make(struct rocks *rocks); /* rocks->path must be set */
 void rocks_options_free(struct rocks *rocks);
 /* Returns options for reading, which the caller destroys. Every iterator needs them. */
 rocksdb_readoptions_t *rocks_read_options_new(void);
-/* Fits the block cache and the memtables to the size of the tables. May write to the disk. Any
- * thread that does not hold the lock, one at a time. */
+/* Fits the block cache, the memtables and the blocks of new tables to the size of the tables. May
+ * write to the disk. Any thread that does not hold the lock, one at a time. */
 void rocks_resize(struct rocks *rocks, uint64_t table_bytes);
 /* The most free space that a compaction needs on a disk of this size. */
 uint64_t rocks_workspace(uint64_t disk_bytes);

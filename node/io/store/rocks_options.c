@@ -11,6 +11,9 @@
 #include "io/recovery/sst_repair.h"
 
 enum {
+    SMALL_BLOCK_SIZE = 4 << 10,
+    LARGE_BLOCK_SIZE = 16 << 10,
+    LARGE_BLOCKS_DATABASE_MIN = 8 << 20, /* the caches hold a smaller one, also uncompressed */
     METADATA_BLOCK_SIZE = 4 << 10,
     /* The top level of a table's index and filter stays in the block cache while it is open. */
     TABLE_BYTES_PER_PINNED_BYTE = 4096,
@@ -118,11 +121,36 @@ static bool set_memtable_size(struct rocks *rocks, uint64_t bytes)
     return is_set;
 }
 
+/* Files that were created together have adjacent records, and are mostly read and deleted together.
+ * An uncached block costs far more for the hand-off to a thread than for its size. But a corrupt
+ * block loses all its rows, so an only copy keeps small blocks.
+ * The size holds for new tables. In RocksDB 7, the other families share it. A failure is not
+ * retried, because each attempt writes to the disk, and blocks of either size work. */
+static void fit_block_size(struct rocks *rocks, uint64_t table_bytes)
+{
+    struct rocks_sizes *sizes = &rocks->sizes;
+    bool is_large = atomic_load(&sizes->is_replicated) &&
+                    (sizes->has_large_blocks || table_bytes >= LARGE_BLOCKS_DATABASE_MIN);
+    char option[32], *text = NULL;
+    if (is_large == sizes->has_large_blocks || atomic_load(&rocks->failed) ||
+        rocks_read_begin(rocks) < 0)
+        return;
+    snprintf(option, sizeof option, "{block_size=%d}",
+             is_large ? LARGE_BLOCK_SIZE : SMALL_BLOCK_SIZE);
+    rocksdb_set_options_cf(rocks->db, rocks->families[TOYSTORE_RECORDS], 1,
+                           (const char *[]){"block_based_table_factory"}, (const char *[]){option},
+                           &text);
+    rocks_read_end(rocks);
+    rocksdb_free(text);
+    sizes->has_large_blocks = is_large;
+}
+
 void rocks_resize(struct rocks *rocks, uint64_t table_bytes)
 {
     struct rocks_sizes *sizes = &rocks->sizes;
     uint64_t memtable = memtable_size(sizes, table_bytes);
     rocksdb_cache_set_capacity(rocks->cache, block_cache_size(sizes, table_bytes));
+    fit_block_size(rocks, table_bytes);
     /* A size that wavers around a step must not rewrite the OPTIONS file each time. */
     bool is_fitting = memtable <= sizes->memtable_bytes &&
                       sizes->memtable_bytes <= memtable_size(sizes, table_bytes + table_bytes / 4);
@@ -216,6 +244,7 @@ static const char *merge_name(void *state)
 static void set_table_options(struct rocks *rocks)
 {
     rocksdb_block_based_options_set_block_cache(rocks->table, rocks->cache);
+    rocksdb_block_based_options_set_block_size(rocks->table, SMALL_BLOCK_SIZE);
     rocksdb_block_based_options_set_cache_index_and_filter_blocks(rocks->table, 1);
     rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(rocks->table, 1);
     /* An index in one piece is as large as a shard of the cache, or larger: it would be read and

@@ -280,6 +280,11 @@ static int sweep_at_start(struct rocksdb_store *self, const char *directory, boo
     return status;
 }
 
+void rocksdb_set_replicated(struct toystore_store *store, bool is_replicated)
+{
+    atomic_store(&rocksdb_of(store)->rocks.sizes.is_replicated, is_replicated);
+}
+
 void rocksdb_store_resize(struct rocksdb_store *self)
 {
     uint64_t table_bytes = rocks_table_bytes(&self->rocks);

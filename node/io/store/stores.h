@@ -63,6 +63,9 @@ enum rocksdb_deltas {
     DELTAS_ALWAYS      /* for a nearly full disk, where a whole record may not fit */
 };
 void rocksdb_use_deltas(struct toystore_store *store, enum rocksdb_deltas when);
+/* Notes whether other nodes can replace a corrupt record. If so, tables may get larger blocks from
+ * the next sync on. */
+void rocksdb_set_replicated(struct toystore_store *store, bool is_replicated);
 
 const struct toystore_store_ops *store_by_name(const char *name); /* NULL: no such */
 

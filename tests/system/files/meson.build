@@ -46,3 +46,4 @@ test('drop_pages', bash, suite: 'system', timeout: 120,
 # not full, and the count includes background requests.
 test('removal_batches', bash, args: [files('removal_batches.sh')], suite: 'system', timeout: 300,
      is_parallel: false, env: system_env)
+test('removal_reads', bash, args: [files('removal_reads.sh')], suite: 'system', timeout: 300, env: system_env)

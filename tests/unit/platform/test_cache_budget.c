@@ -188,6 +188,45 @@ static void an_open_database_follows_its_size(void **state)
     store_rocksdb.close(store);
 }
 
+/* Replaces all records, and returns the number of data blocks that 1 MiB of them takes. */
+static uint64_t blocks_per_mib(struct toystore_store *store)
+{
+    static const uint8_t value[1024];
+    struct rocks *rocks = &rocksdb_of(store)->rocks;
+    rocksdb_column_family_handle_t *records = rocks->families[TOYSTORE_RECORDS];
+    for (int key = 0; key < 1024; key++) {
+        struct toystore_write write = {.key = {&key, sizeof key}, .value = {value, sizeof value}};
+        assert_int_equal(store_rocksdb.write(store, &write, 1), 0);
+    }
+    rocksdb_compact_range_cf(rocks->db, records, NULL, 0, NULL, 0);
+    char *text =
+        rocksdb_property_value_cf(rocks->db, records, "rocksdb.aggregated-table-properties");
+    assert_non_null(text);
+    uint64_t count = strtoull(strchr(text, '=') + 1, NULL, 10); /* "# data blocks" comes first */
+    rocksdb_free(text);
+    return count;
+}
+
+static void only_a_large_replicated_database_has_large_blocks(void **state)
+{
+    (void)state;
+    char error[300];
+    struct toystore_store *store;
+    assert_int_equal(store_rocksdb.open(root, error, sizeof error, &store), 0);
+    struct rocks *rocks = &rocksdb_of(store)->rocks;
+    rocks_resize(rocks, GIB);
+    assert_in_range(blocks_per_mib(store), 240, 350);
+    rocksdb_set_replicated(store, true);
+    rocks_resize(rocks, MIB);
+    assert_in_range(blocks_per_mib(store), 240, 350);
+    rocks_resize(rocks, GIB);
+    assert_in_range(blocks_per_mib(store), 60, 75);
+    rocksdb_set_replicated(store, false);
+    rocks_resize(rocks, GIB);
+    assert_in_range(blocks_per_mib(store), 240, 350);
+    store_rocksdb.close(store);
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -213,6 +252,7 @@ int main(void)
         TEST(the_budget_follows_the_memory_and_the_database),
         TEST(tables_leave_descriptors_for_the_rest),
         TEST(an_open_database_follows_its_size),
+        TEST(only_a_large_replicated_database_has_large_blocks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
