@@ -2,6 +2,7 @@
 fs_names += [
   'core/listing/conflicts.c',
   'core/listing/control.c',
+  'core/listing/file_prefetch.c',
   'core/listing/plus.c',
   'core/listing/readdir.c',
   'core/listing/resolve.c',

@@ -6,6 +6,7 @@
 #include "fs/core/entries/stale_name.h"
 #include "fs/core/listing/conflicts.h"
 #include "fs/core/listing/control.h"
+#include "fs/core/listing/file_prefetch.h"
 #include "fs/core/listing/snapshots.h"
 
 #include <stdlib.h>
@@ -220,6 +221,7 @@ static void readdir_listed(void *arg, const struct toystore_result *result)
     }
     if (waits_for_rename(listing, handle->dir))
         return;
+    file_prefetch_note_page(handle->dir);
     if (listing->fs->config.show_conflicts)
         conflicts_show(handle->dir, siblings_found, listing);
     else

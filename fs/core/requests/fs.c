@@ -5,6 +5,7 @@
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/classes/classes.h"
 #include "fs/core/inodes/inode.h"
+#include "fs/core/listing/file_prefetch.h"
 #include "fs/core/listing/readdir.h"
 #include "fs/core/locks/locks.h"
 #include "fs/core/quotas/quotas.h"
@@ -264,6 +265,7 @@ void fs_free(struct fs *fs)
     locks_free(fs);
     LIST_EACH(link, &fs->dirs)
     handle_free_dir(handle_get(fs, container_of(link, struct dir, link)->handle));
+    file_prefetch_free(fs);
     inodes_free(fs);
     reclaim_free(fs);
     firm_forget(fs);

@@ -12,6 +12,7 @@
 #include "fs/core/content/file_id.h"
 #include "fs/core/inodes/compat.h"
 #include "fs/core/listing/control.h"
+#include "fs/core/listing/file_prefetch.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/promote.h"
 #include "fs/core/requests/requests.h"
@@ -351,6 +352,8 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
     opening->last_try = retry && retry->node == id;
     if (retry)
         retry->until_ns = 0;
+    if (!inode->control && !is_to_change(opening))
+        file_prefetch_note_open(inode);
     if (inode->control) {
         open_control(opening);
     } else if (inode_has_local_state(inode)) {

@@ -158,6 +158,7 @@ struct fs {
     struct export_gc *handles_left; /* requests/export_gc.c; NULL: it does not export */
     struct quotas *quotas;          /* quotas/quotas.h; NULL: it heeds none */
     struct classes *classes;        /* classes/classes.h */
+    struct file_prefetch *file_prefetch; /* listing/file_prefetch.c; may be NULL */
     struct counted counted;         /* the last one (requests/dir_usage.c) */
 };
 
