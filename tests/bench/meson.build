@@ -52,5 +52,7 @@ test('bench_reaping', find_program('bash'), args: [files('reaping'), '1000'], su
      env: {'BUILD': meson.project_build_root()})
 test('bench_removal', find_program('bash'), args: [files('removal'), '100', '200'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
+test('bench_import', find_program('bash'), args: [files('import'), '--quick'], suite: 'system', timeout: 600,
+     env: {'BUILD': meson.project_build_root()})
 test('bench_backup', find_program('bash'), args: [files('backup'), '--files', '1000', '--chain'], suite: 'system',
      timeout: 300, env: {'BUILD': meson.project_build_root()})
