@@ -5,9 +5,11 @@
 
 for address in 10.0.0.1 10.0.0.2 10.0.0.3; do new_machine "$address"; done
 on 10.0.0.1 'systemctl start toystored && toystore status --wait 60' >/dev/null 2>&1 || die "the single node does not start"
-on 10.0.0.1 'mkdir -p /mnt/old/a && cd /mnt/old && head -c 700000 /dev/urandom > a/large && ln a/large link &&
+on 10.0.0.1 'mkdir -p /mnt/new /mnt/old/a && cd /mnt/old && head -c 700000 /dev/urandom > a/large && ln a/large link &&
     truncate -s 100M sparse && chmod 640 link' || die "cannot create the files to import"
+placeholders=(["acl 10.0.0.1"]="acl localhost") # a node without a seed listens only there
 follow operations.md "Import existing data"
+placeholders=()
 
 follow deployment.md "Install with systemd" 02 # the secret
 follow operations.md "Grow from one node to three"
