@@ -103,8 +103,8 @@ static void check_on_done(struct core *core, const struct core_event *event, str
     stage_if_needed(core, op);
 }
 
-/* Returns true if the operation is a deletion that only marks the head, because a snapshot shows the
- * chunk. Such chunks are old, so their rows in the body index are rarely cached. */
+/* Returns true if the operation is a deletion that only marks the head, because a snapshot shows
+ * the chunk. Such chunks are old, so their rows in the body index are rarely cached. */
 static bool leaves_body_alone(const struct core *core, struct replica_op *op)
 {
     return op->body.state == BODY_NONE && (op->body.flags & BODY_DURABLE) == 0 &&

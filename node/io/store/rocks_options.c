@@ -19,7 +19,7 @@ enum {
     TABLE_BYTES_PER_PINNED_BYTE = 4096,
     PINNED_PER_TABLE_MAX = 24 << 10,
     MEMTABLE_MIN = 4 << 20,
-    MEMTABLE_DATABASE_SHARE = 8,
+    MEMTABLE_DATABASE_SHARE = 4,
     MEMTABLE_FILTER_SHARE = 128, /* about 10 bits for each row */
     LEVEL_1_MAX = 128 << 20, /* about the size of level 0, with which it is rewritten each time */
     TABLE_CACHE_SHARD_BITS = 4, /* each shard rounds its part of the open tables up */

@@ -178,6 +178,8 @@ static void an_open_database_follows_its_size(void **state)
     assert_int_equal(property(rocks, "rocksdb.block-cache-capacity"), 40 * MIB);
     assert_in_range(largest_memtable(store), 1, 5 * MIB);
     wait_until_idle(rocks);
+    rocks_resize(rocks, 64 * MIB);
+    assert_int_equal(rocks->sizes.memtable_bytes, 16 * MIB);
     rocks_resize(rocks, 4 * GIB);
     assert_int_equal(property(rocks, "rocksdb.block-cache-capacity"), 41 * MIB);
     assert_in_range(largest_memtable(store), 7 * MIB, 25 * MIB);
