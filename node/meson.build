@@ -481,6 +481,7 @@ store_sources = files(
   'io/store/cache_budget.c',
   'io/store/delta_bases.c',
   'io/store/fetch.c',
+  'io/store/read_ahead.c',
   'io/store/garbage.c',
   'io/store/markers.c',
   'io/store/lock_file.c',

@@ -1,10 +1,11 @@
 /* rpc_load: one MessagePack-RPC client that keeps a number of CoordinatePut or CoordinateGet
  * requests in flight on one connection and measures them. Prints one line of JSON.
  *
- *     rpc_load HOST PORT put|get COUNT INFLIGHT SIZE [PREFIX [KEYS]]
+ *     rpc_load HOST PORT put|get COUNT INFLIGHT SIZE [PREFIX [KEYS [down]]]
  *
  * With TOYSTORE_SECRET_FILE in the environment it is a client that has the cluster's secret.
  * Keys are PREFIX0 .. PREFIX9999 in turn (KEYS of them), so that `get` finds what `put` left.
+ * `down` reverses their order, so that the node reads none ahead.
  * SIGTERM ends it before its COUNT: it waits for the answers that are due and prints what it has
  * measured. Exit status 1 when any answer was not OK. */
 #include "base/buf.h"
@@ -30,7 +31,7 @@ struct load {
     int fd;
     struct tls *tls; /* NULL: without a secret */
     struct buf sealed;
-    bool put;
+    bool put, descends;
     unsigned count, sent, answered, failed, keys;
     struct slice value;
     const char *prefix;
@@ -71,7 +72,9 @@ static int dial(const char *host, const char *port)
 static void pack_call(struct load *load, struct buf *out)
 {
     char key[300];
-    int length = snprintf(key, sizeof key, "%s%u", load->prefix, load->sent % load->keys);
+    unsigned turn = load->sent % load->keys;
+    int length = snprintf(key, sizeof key, "%s%u", load->prefix,
+                          load->descends ? load->keys - 1 - turn : turn);
     frame_request_head(out, load->sent, load->put ? METHOD_COORDINATE_PUT : METHOD_COORDINATE_GET);
     pack_array(out, load->put ? 2 : 1);
     pack_text(out, slice_of(key, (size_t)length));
@@ -229,12 +232,14 @@ static int compare_times(const void *a, const void *b)
 
 int main(int argc, char **argv)
 {
-    if (argc < 7) {
-        fprintf(stderr, "usage: rpc_load HOST PORT put|get COUNT INFLIGHT SIZE [PREFIX [KEYS]]\n");
+    if (argc < 7 || (argc > 9 && strcmp(argv[9], "down") != 0)) {
+        fprintf(stderr,
+                "usage: rpc_load HOST PORT put|get COUNT INFLIGHT SIZE [PREFIX [KEYS [down]]]\n");
         return 2;
     }
     struct load load = {.fd = dial(argv[1], argv[2]),
                         .put = strcmp(argv[3], "put") == 0,
+                        .descends = argc > 9,
                         .count = (unsigned)atoi(argv[4]),
                         .keys = argc > 8 ? (unsigned)atoi(argv[8]) : KEYS_USUAL,
                         .prefix = argc > 7 ? argv[7] : "load-"};

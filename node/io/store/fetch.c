@@ -81,6 +81,7 @@ void fetch_table_free(struct fetch_table *table)
 {
     map_free(&table->rows);
     buf_free(&table->name);
+    read_ahead_free(&table->ahead);
 }
 
 /* ---- reads ---- */
@@ -157,26 +158,31 @@ int fetch_range(struct rocksdb_store *self, const struct store_page *page)
     return submit(fetch);
 }
 
-/* Returns true for a request's first record read, unless it precedes a commit and so is cached. */
-static bool begins_record_read(const struct fetch_table *table, size_t family)
+bool fetch_begins_record_read(const struct fetch_table *table, size_t family)
 {
     return family == TOYSTORE_RECORDS && table->set != NULL && table->set->fetches == NULL &&
            !table->set->keeps_hits;
 }
 
-bool fetch_skips_caches(struct fetch_table *table, size_t family)
+bool fetch_skips_caches(const struct fetch_table *table)
 {
     enum { COLD_READS_MIN = 16, PROBE_INTERVAL = 16 };
-    bool skips = begins_record_read(table, family) && table->cold_reads >= COLD_READS_MIN &&
-                 table->cold_reads % PROBE_INTERVAL != 0;
-    table->cold_reads += skips;
-    return skips;
+    return table->cold_reads >= COLD_READS_MIN && table->cold_reads % PROBE_INTERVAL != 0;
 }
 
-void fetch_note_look_up(struct fetch_table *table, size_t family, bool has_missed)
+void fetch_note_record_read(struct rocksdb_store *self, struct slice key, bool has_missed)
 {
-    if (begins_record_read(table, family))
-        table->cold_reads = has_missed ? table->cold_reads + 1 : 0;
+    struct fetch_table *table = &self->fetches;
+    table->cold_reads = has_missed ? table->cold_reads + 1 : 0;
+    size_t rows = read_ahead_note(&table->ahead, key, has_missed);
+    if (rows == 0)
+        return;
+    struct fetch *fetch = base_alloc(sizeof *fetch);
+    fetch->kind = FETCH_AHEAD;
+    fetch->store = self;
+    fetch->name = blob_copy(name_of(table, TOYSTORE_RECORDS, key));
+    fetch->page.rows = rows;
+    table->set->submit(table->set, fetch);
 }
 
 void fetch_keep_hit(struct rocksdb_store *self, size_t family, struct slice key, int status,

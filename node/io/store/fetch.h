@@ -17,9 +17,10 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/map.h"
+#include "io/store/read_ahead.h"
 #include "io/store/stores.h"
 
-enum fetch_kind { FETCH_ROW, FETCH_RANGE, FETCH_FILE, FETCH_KINDS };
+enum fetch_kind { FETCH_ROW, FETCH_RANGE, FETCH_FILE, FETCH_AHEAD, FETCH_KINDS };
 
 struct fetch;
 
@@ -40,14 +41,14 @@ struct fetched_row {
 struct fetch {
     enum fetch_kind kind;
     struct rocksdb_store *store;
-    struct fetch_set *set; /* NULL: released while a thread has the fetch */
+    struct fetch_set *set; /* NULL: a FETCH_AHEAD, or released while a thread has the fetch */
     struct fetch *next_in_set, *next_in_table;
     struct blob *name; /* a byte for the family, then the key, first key or value reference */
     bool is_current;   /* it is in the store's table */
     bool is_finished;
     atomic_bool has_started; /* earlier writes need not be noted: the thread will see them */
 
-    /* FETCH_RANGE */
+    /* FETCH_RANGE; a FETCH_AHEAD has only page.rows */
     struct store_page page; /* its slices are in `name` and `end` */
     struct blob *end;
     struct buf written; /* struct slice: the keys in the range that were written since the start */
@@ -73,6 +74,7 @@ struct fetch_table {
     struct fetch *ranges;
     struct buf name;
     unsigned cold_reads; /* in a row: the reads that began with a record that was not cached */
+    struct read_ahead ahead;
 };
 
 /* ---- for callers ---- */
@@ -98,11 +100,14 @@ struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_pa
 /* Both queue a read for a worker thread in the current fetch_set, and return -EWOULDBLOCK. */
 int fetch_row(struct rocksdb_store *self, size_t family, struct slice key);
 int fetch_range(struct rocksdb_store *self, const struct store_page *page);
-/* Returns true if a record read should go straight to a thread, because recent ones have missed the
- * caches, and a miss costs half as much as the fetch. Otherwise the caller tries the caches, and
- * reports the outcome to fetch_note_look_up(). */
-bool fetch_skips_caches(struct fetch_table *table, size_t family);
-void fetch_note_look_up(struct fetch_table *table, size_t family, bool has_missed);
+/* Returns true for a request's first record read, unless it precedes a commit and so is cached.
+ * The next two functions are only for such reads. */
+bool fetch_begins_record_read(const struct fetch_table *table, size_t family);
+/* Returns true if the read should go straight to a thread, because recent ones have missed the
+ * caches, and a miss costs half as much as the fetch. */
+bool fetch_skips_caches(const struct fetch_table *table);
+/* Notes whether the read has gone to a thread. May submit a FETCH_AHEAD, for which no set waits. */
+void fetch_note_record_read(struct rocksdb_store *self, struct slice key, bool has_missed);
 /* Saves a cache hit in the current fetch_set, if it has `keeps_hits`. `status` is 0 or -ENOENT. */
 void fetch_keep_hit(struct rocksdb_store *self, size_t family, struct slice key, int status,
                     struct slice value);

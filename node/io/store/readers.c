@@ -1,5 +1,6 @@
-/* readers: see readers.h. Rows, background scans and value files have separate threads, so that a
- * long scan or a hung file delays no client's row. The callers' pools bound the queues. */
+/* readers: see readers.h. Rows, background scans, read-ahead and value files have separate threads,
+ * so that a long scan or a hung file delays no client's row. The callers' pools bound the queues,
+ * except that of the read-ahead, for which no caller waits. */
 #include "io/store/readers.h"
 
 #include <pthread.h>
@@ -9,6 +10,8 @@ enum {
     ROW_THREADS = 48, /* 32 requests at once, and the reads of their commits and of other work */
     SCAN_THREADS = 4,
     FILE_THREADS = 32,
+    AHEAD_THREADS = 4,
+    AHEAD_JOBS_MAX = 16, /* further ones are dropped */
     /* Each failure adds rows, so few are needed, unless the database is reopened again and again.
      * After so many, the loop reads by itself, since the caller would otherwise never finish. */
     FAILURES_MAX = 64
@@ -16,7 +19,7 @@ enum {
 
 struct readers {
     struct toystore_store *store;
-    struct lane *rows, *scans, *files;
+    struct lane *rows, *scans, *files, *ahead;
     pthread_mutex_t mutex;
     pthread_cond_t job_ended;
     size_t store_users; /* jobs that are using the store, or will */
@@ -37,6 +40,7 @@ struct readers *readers_new(struct workers *workers, struct toystore_store *stor
     readers->rows = lane_new(workers, ROW_THREADS);
     readers->scans = lane_new(workers, SCAN_THREADS);
     readers->files = lane_new(workers, FILE_THREADS);
+    readers->ahead = lane_new(workers, AHEAD_THREADS);
     pthread_mutex_init(&readers->mutex, NULL);
     pthread_cond_init(&readers->job_ended, NULL);
     return readers;
@@ -89,6 +93,10 @@ static void fetch_submit(struct fetch_set *rows, struct fetch *fetch)
 {
     struct attempt *attempt = container_of(rows, struct attempt, rows);
     struct readers *readers = attempt->readers;
+    if (fetch->kind == FETCH_AHEAD && lane_jobs(readers->ahead) >= AHEAD_JOBS_MAX) {
+        fetch_finish(fetch, false);
+        return;
+    }
     struct fetch_job *read = base_alloc(sizeof *read);
     *read = (struct fetch_job){.job = {.run = fetch_job_run, .done = fetch_job_on_done},
                                .fetch = fetch};
@@ -100,8 +108,12 @@ static void fetch_submit(struct fetch_set *rows, struct fetch *fetch)
     pthread_mutex_lock(&readers->mutex);
     readers->store_users++;
     pthread_mutex_unlock(&readers->mutex);
-    bool is_long = fetch->kind == FETCH_RANGE && attempt->priority == JOB_BACKGROUND;
-    lane_submit(is_long ? readers->scans : readers->rows, &read->job, attempt->priority);
+    struct lane *lane = readers->rows;
+    if (fetch->kind == FETCH_AHEAD)
+        lane = readers->ahead;
+    else if (fetch->kind == FETCH_RANGE && attempt->priority == JOB_BACKGROUND)
+        lane = readers->scans;
+    lane_submit(lane, &read->job, attempt->priority);
 }
 
 void attempt_begin(struct attempt *attempt, struct readers *readers, enum job_priority priority,

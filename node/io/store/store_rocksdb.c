@@ -85,6 +85,20 @@ static int get_pinned(struct rocks *rocks, size_t family, struct slice key, bool
     return 0;
 }
 
+static int look_up_in_database(struct rocksdb_store *self, size_t family, struct slice key,
+                               rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value)
+{
+    int status = rocks_read_begin(&self->rocks);
+    if (status < 0)
+        return status;
+    status = get_pinned(&self->rocks, family, key, self->fetches.set == NULL, ret_pin, ret_value);
+    if (status == 0 || status == -ENOENT)
+        fetch_keep_hit(self, family, key, status, *ret_value);
+    if (status < 0)
+        rocks_read_end(&self->rocks);
+    return status == -EWOULDBLOCK ? fetch_row(self, family, key) : status;
+}
+
 int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
                     rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value)
 {
@@ -93,18 +107,13 @@ int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
     *ret_value = fetched != NULL ? blob_slice(fetched->value) : slice_of(NULL, 0);
     if (fetched != NULL)
         return fetched->status;
-    if (fetch_skips_caches(&self->fetches, family))
-        return fetch_row(self, family, key);
-    int status = rocks_read_begin(&self->rocks);
-    if (status < 0)
-        return status;
-    status = get_pinned(&self->rocks, family, key, self->fetches.set == NULL, ret_pin, ret_value);
-    fetch_note_look_up(&self->fetches, family, status == -EWOULDBLOCK);
-    if (status == 0 || status == -ENOENT)
-        fetch_keep_hit(self, family, key, status, *ret_value);
-    if (status < 0)
-        rocks_read_end(&self->rocks);
-    return status == -EWOULDBLOCK ? fetch_row(self, family, key) : status;
+    if (!fetch_begins_record_read(&self->fetches, family))
+        return look_up_in_database(self, family, key, ret_pin, ret_value);
+    int status = fetch_skips_caches(&self->fetches)
+                     ? fetch_row(self, family, key)
+                     : look_up_in_database(self, family, key, ret_pin, ret_value);
+    fetch_note_record_read(self, key, status == -EWOULDBLOCK);
+    return status;
 }
 
 void rocksdb_look_end(struct rocksdb_store *self, rocksdb_pinnableslice_t *pin)
@@ -220,8 +229,8 @@ static int fetch_stored_row(struct fetch *fetch)
 {
     rocksdb_pinnableslice_t *pin;
     struct slice stored;
-    int status = get_pinned(&fetch->store->rocks, fetch->name->data[0], fetch_key(fetch), true, &pin,
-                            &stored);
+    int status = get_pinned(&fetch->store->rocks, fetch->name->data[0], fetch_key(fetch), true,
+                            &pin, &stored);
     if (status < 0)
         return status;
     fetch->value = blob_copy(stored);
@@ -243,7 +252,12 @@ void rocksdb_fetch_run(struct fetch *fetch)
     atomic_store(&fetch->has_started, true);
     if (fetch->status < 0)
         return;
-    fetch->status = fetch->kind == FETCH_ROW ? fetch_stored_row(fetch) : rocksdb_fetch_range(fetch);
+    if (fetch->kind == FETCH_ROW)
+        fetch->status = fetch_stored_row(fetch);
+    else if (fetch->kind == FETCH_RANGE)
+        fetch->status = rocksdb_fetch_range(fetch);
+    else
+        read_ahead_run(rocks, fetch_key(fetch), fetch->page.rows);
     rocks_read_end(rocks);
 }
 

@@ -6,7 +6,7 @@
 . "$system_tests/lib/table_reads.sh"
 # shellcheck source=tests/system/lib/threads.sh
 . "$system_tests/lib/threads.sh"
-load() { "$BUILD/tests/bench/rpc_load" "$(host 1)" 3001 "$1" 32 32 4000 "$2" 32 >/dev/null; } # put|get PREFIX
+load() { "$BUILD/tests/bench/rpc_load" "$(host 1)" 3001 "$1" 32 32 4000 "$2" 32 down >/dev/null; } # put|get PREFIX
 are_running() { table_reads running && (($(table_reads running) >= $1)); }
 
 watch_table_reads 1

@@ -14,6 +14,7 @@
 #include "store_tables.h"
 
 enum { KEYS = 300, FETCHES_MAX = 2 * KEYS, SMALL = 3000, LARGE = 40000, PAGE_ROWS = 20 };
+enum { BLOCK = 5000 }; /* a value that has a block of its own */
 
 static char directory[64];
 static struct toystore_store *store;
@@ -223,6 +224,68 @@ static void only_a_run_of_misses_skips_the_caches(void **state)
     assert_int_equal(count_fetches(10, READS), READS);
     assert_in_range(count_fetches(11, READS), 1, 16);
     assert_int_equal(count_fetches(11, READS), 0);
+}
+
+struct hand_offs {
+    unsigned rows, aheads;
+};
+
+/* Stores every key, and reads them all from a cold database, `step` keys apart. */
+static struct hand_offs read_all_keys(unsigned step)
+{
+    struct hand_offs count = {0};
+    rocksdb_use_deltas(store, DELTAS_NEVER);
+    for (unsigned i = 0; i < KEYS; i++)
+        write_key(i, BLOCK);
+    restart();
+    for (unsigned i = 0; i < KEYS; i++) {
+        while (!try_load(i * step % KEYS)) {
+            for (size_t j = 0; j < submitted_count; j++)
+                ++*(submitted[j]->kind == FETCH_AHEAD ? &count.aheads : &count.rows);
+            assert_int_equal(set.unfinished, 1); /* no read waits for the read-ahead */
+            run_fetches();
+            finish_fetches();
+        }
+        fetch_set_release(&set);
+    }
+    return count;
+}
+
+static void reads_in_key_order_share_their_hand_offs(void **state)
+{
+    (void)state;
+    struct hand_offs count = read_all_keys(1);
+    assert_in_range(count.rows + count.aheads, 1, KEYS / 15);
+}
+
+static void other_reads_are_not_read_ahead(void **state)
+{
+    (void)state;
+    static const unsigned steps[] = {KEYS - 1, 77};
+    for (size_t i = 0; i < ARRAY_COUNT(steps); i++) {
+        struct hand_offs count = read_all_keys(steps[i]);
+        assert_int_equal(count.aheads, 0);
+        assert_int_equal(count.rows, KEYS);
+    }
+}
+
+/* Between their reads, other directories have a miss each, as in a scrub. */
+static void each_directory_has_its_own_run(void **state)
+{
+    enum { READERS = 8 };
+    struct read_ahead ahead = {0};
+    char key[32];
+    (void)state;
+    for (unsigned file = 1; file <= READ_AHEAD_RUN_MIN; file++) {
+        for (unsigned reader = 0; reader < READERS; reader++) {
+            snprintf(key, sizeof key, "d%u/%u", reader, file);
+            assert_int_equal(read_ahead_note(&ahead, slice_str(key), true),
+                             file == READ_AHEAD_RUN_MIN ? file * READ_AHEAD_ROWS_PER_READ : 0);
+            snprintf(key, sizeof key, "other%u-%u/file", reader, file);
+            assert_int_equal(read_ahead_note(&ahead, slice_str(key), true), 0);
+        }
+    }
+    read_ahead_free(&ahead);
 }
 
 static void a_write_replaces_a_fetched_row(void **state)
@@ -473,6 +536,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_fetched_row_needs_no_cache),
         TEST(only_a_run_of_misses_skips_the_caches),
+        TEST(reads_in_key_order_share_their_hand_offs),
+        TEST(other_reads_are_not_read_ahead),
+        TEST(each_directory_has_its_own_run),
         TEST(a_write_replaces_a_fetched_row),
         TEST(a_value_file_may_go_before_its_fetch_runs),
         TEST(writes_do_not_make_a_scan_start_over),
