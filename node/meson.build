@@ -363,6 +363,7 @@ core_names = [
   'core/repair/entropy_roots.c',
   'core/repair/entropy_round.c',
   'core/repair/entropy_scrub.c',
+  'core/repair/scrub_keys.c',
   'core/repair/file_sizes_serve.c',
   'core/repair/hint_deliver.c',
   'core/repair/hint_parcel.c',

@@ -398,8 +398,10 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         convert_restore(core, value);
     else if (slice_equal(key, slice_str(META_LISTING_BUILD)))
         listing_build_restore(core, value);
-    else if (slice_equal(key, slice_str("scrub")))
+    else if (slice_equal(key, slice_str(META_SCRUB)))
         scrub_restore(core, value);
+    else if (slice_equal(key, slice_str(META_SCRUB_KEYS)))
+        scrub_restore_keys(core, value);
     else if (slice_equal(key, slice_str(META_SWEPT)))
         return retire_sweep_restore(core, value);
     else if (key_has_prefix(key, "session/"))

@@ -1,10 +1,11 @@
 /* Any bytes as the stored counters of a node: it starts from them, and stores them again. The
- * same bytes as its stored clients, resumption, sessions and sweep. */
+ * same bytes as its stored clients, resumption, sessions, sweep and scrub. */
 #include "fuzz.h"
 
 #include "core/core.h"
 #include "core/members/members_priv.h"
 #include "core/members/progress.h"
+#include "core/repair/scrub_keys.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/swim/known_clients.h"
@@ -14,6 +15,18 @@
 #include "wire/pack.h"
 
 enum { PEER = 7 };
+
+static void fuzz_scrub_keys(struct slice bytes)
+{
+    struct scrub_keys keys = {0};
+    scrub_keys_decode(bytes, &keys);
+    struct blob *before = blob_ref(keys.next);
+    scrub_keys_skip(&keys);
+    assert(keys.state == SCRUB_KEYS_NONE ||
+           slice_compare(blob_slice(keys.next), blob_slice(before)) > 0);
+    blob_unref(&before);
+    scrub_keys_clear(&keys);
+}
 
 void fuzz_one(struct slice bytes)
 {
@@ -26,6 +39,7 @@ void fuzz_one(struct slice bytes)
     lineage_restore(core, bytes);
     session_restore(core, bytes);
     retire_sweep_restore(core, bytes);
+    fuzz_scrub_keys(bytes);
     struct cursor clients = cursor_of(bytes);
     for (struct address address; known_clients_next(&clients, &address);)
         assert(address.port != 0 && strlen(address.host) < sizeof address.host);
@@ -77,6 +91,13 @@ void fuzz_example(struct prng *prng, struct buf *out)
     }
     if (prng_chance(prng, 1, 8)) {
         put_sweep(prng, out);
+        return;
+    }
+    if (prng_chance(prng, 1, 8)) {
+        struct scrub_keys keys = {.state = SCRUB_KEYS_READING};
+        scrub_keys_advance(&keys, slice_str("a\xff"), prng_below(prng, 99));
+        scrub_keys_encode(out, &keys);
+        scrub_keys_clear(&keys);
         return;
     }
     if (prng_chance(prng, 1, 4)) {

@@ -34,6 +34,9 @@ static struct disk_double {
     int fail;                 /* the next commit's status */
     int fail_records;         /* that of all loads of records */
     int fail_scans;           /* that of all scans, which then find nothing */
+    struct slice bad_block;   /* if not empty, loads and scans fail at records with this prefix */
+    size_t backward_loads;    /* of records that sort before the one that was loaded last */
+    size_t last_loaded;
     size_t commits, durables; /* made so far */
     size_t writes, loads;
 } disks[DOUBLE_DISKS_MAX];
@@ -82,6 +85,12 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
     action->end = blob_copy(to);
     action->limit = limit;
     action->resume = resume;
+}
+
+void disk_scan_keys(struct core *core, enum toystore_space space, struct slice from,
+                    struct slice to, size_t limit, struct resume resume)
+{
+    disk_scan(core, space, from, to, limit, resume);
 }
 
 /* These disks have no removed rows to pass. */
@@ -145,6 +154,13 @@ static void disk_write(struct disk_double *disk, const struct batch_write *write
     (*count)++;
 }
 
+static bool disk_is_bad(const struct disk_double *disk, enum toystore_space space, struct slice key)
+{
+    return space == TOYSTORE_RECORDS && disk->bad_block.size > 0 &&
+           key.size >= disk->bad_block.size &&
+           memcmp(key.data, disk->bad_block.data, disk->bad_block.size) == 0;
+}
+
 static void disks_scan(struct core *core, const struct disk_action *action)
 {
     const struct disk_double *disk = disk_of(core);
@@ -159,6 +175,10 @@ static void disks_scan(struct core *core, const struct disk_action *action)
             break;
         if (event.pair_count == action->limit) {
             event.more = true;
+            break;
+        }
+        if (disk_is_bad(disk, action->space, blob_slice(pair->key))) {
+            event.status = -EUCLEAN;
             break;
         }
         pairs[event.pair_count++] =
@@ -204,6 +224,13 @@ static bool disks_step(struct core *core)
                                    .status = value ? 0 : -ENOENT};
         if (action.space == TOYSTORE_RECORDS && disk->fail_records != 0)
             event.status = disk->fail_records;
+        if (disk_is_bad(disk, action.space, blob_slice(action.key)))
+            event.status = -EUCLEAN;
+        if (action.space == TOYSTORE_RECORDS) {
+            size_t at = disk_at(disk, action.space, blob_slice(action.key));
+            disk->backward_loads += at < disk->last_loaded;
+            disk->last_loaded = at;
+        }
         disk->loads++;
         action.resume.fn(core, &event, action.resume);
         blob_unref(&event.bytes);

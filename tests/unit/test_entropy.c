@@ -324,6 +324,137 @@ static void test_a_scan_that_fails_ends_no_pass(void **state)
     assert_int_equal(scrub->keys_read - before, 2 * SCRUB_TICK_KEYS);
 }
 
+/* ---- a requested pass, on a node whose peers are down ---- */
+
+enum { ASKED_KEYS = 2 * SCRUB_ASKED_KEYS + 100 };
+
+static struct core *fill_isolated_node(void)
+{
+    char key[16];
+    world.down[2] = world.down[3] = true;
+    ticks(SCRUB_START_TICKS + 1); /* into the rest between two passes */
+    for (unsigned i = 0; i < ASKED_KEYS; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        put(1, key, 1);
+    }
+    disks[1].backward_loads = disks[1].last_loaded = 0;
+    return &world.cores[1];
+}
+
+/* Returns the records that it has read. */
+static uint64_t finish_pass(struct core *core)
+{
+    struct scrub *scrub = &core->entropy->scrub;
+    uint64_t before = scrub->keys_read;
+    ticks(2);
+    assert_false(scrub->asked);
+    assert_null(disk_find(&disks[1], TOYSTORE_META, slice_str(META_SCRUB_KEYS)));
+    return scrub->keys_read - before;
+}
+
+static void store_meta(const char *key, struct slice value)
+{
+    struct batch_write write = {
+        .space = TOYSTORE_META, .key = blob_copy(slice_str(key)), .value = blob_copy(value)};
+    disk_write(&disks[1], &write);
+    blob_unref(&write.key);
+    blob_unref(&write.value);
+}
+
+static void restore_position(struct core *core, struct slice position, struct buf *keys)
+{
+    store_meta(META_SCRUB_KEYS, buf_slice(keys));
+    scrub_restore(core, position);
+    scrub_restore_keys(core, buf_slice(keys));
+    buf_free(keys);
+}
+
+static void test_a_requested_pass_reads_in_key_order(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    scrub_begin(core);
+    assert_int_equal(finish_pass(core), ASKED_KEYS);
+    assert_int_equal(disks[1].backward_loads, 0);
+}
+
+static void test_the_tokens_name_the_keys_of_a_corrupt_block(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    disks[1].bad_block = slice_str("k063");
+    scrub_begin(core);
+    assert_int_equal(finish_pass(core), ASKED_KEYS);
+    assert_int_equal(tree_marked_count(core), 10);
+    assert_in_range(disks[1].backward_loads, 1, 100); /* the scan has skipped k0630 to k0699 */
+}
+
+/* No key is known from which to seek ahead. */
+static void test_a_corrupt_first_block_leaves_the_pass_to_the_tokens(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    disks[1].bad_block = slice_str("k000");
+    scrub_begin(core);
+    assert_int_equal(finish_pass(core), ASKED_KEYS);
+    assert_int_equal(tree_marked_count(core), 10);
+}
+
+static void test_a_marked_record_that_has_vanished_loses_its_mark(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    struct batch_write removal = {
+        .space = TOYSTORE_RECORDS, .key = blob_copy(slice_str("k0500")), .remove = true};
+    disks[1].bad_block = slice_str("k0500");
+    scrub_begin(core);
+    finish_pass(core);
+    assert_int_equal(tree_marked_count(core), 1);
+    disks[1].bad_block = slice_of(NULL, 0);
+    disk_write(&disks[1], &removal);
+    blob_unref(&removal.key);
+    scrub_begin(core);
+    finish_pass(core);
+    assert_int_equal(tree_marked_count(core), 0);
+}
+
+static void encode_position(struct buf *out)
+{
+    struct scrub_keys keys = {.state = SCRUB_KEYS_READING};
+    scrub_keys_advance(&keys, slice_str("k0099"), 100);
+    scrub_keys_skip(&keys); /* to k009: */
+    scrub_keys_skip(&keys);
+    scrub_keys_advance(&keys, slice_str("k0149"), 50);
+    scrub_keys_skip(&keys);
+    scrub_keys_advance(&keys, slice_str("k0999"), 850);
+    scrub_keys_encode(out, &keys);
+    scrub_keys_clear(&keys);
+}
+
+static void test_a_restored_pass_reads_the_rest_and_its_gap(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    uint8_t position[sizeof(struct hash128) + 1] = {[sizeof(struct hash128)] = 1};
+    struct buf keys = {0};
+    encode_position(&keys);
+    restore_position(core, slice_of(position, sizeof position), &keys);
+    assert_int_equal(finish_pass(core), ASKED_KEYS - 1000 + 50);
+}
+
+/* That release has also left the row of an earlier pass in key order. */
+static void test_a_pass_of_an_older_release_goes_on_at_its_token(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    uint8_t position[sizeof(struct hash128) + 1] = {0};
+    struct buf keys = {0};
+    memcpy(position, disks[1].spaces[TOYSTORE_TOKENS].pairs[99].key->data, sizeof(struct hash128));
+    encode_position(&keys);
+    restore_position(core, slice_of(position, sizeof position), &keys);
+    assert_int_equal(finish_pass(core), ASKED_KEYS - 100);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
 
 int main(void)
@@ -340,6 +471,12 @@ int main(void)
         TEST(a_pass_that_was_asked_for_does_not_wait_for_ticks),
         TEST(a_pass_goes_on_after_a_restart),
         TEST(a_scan_that_fails_ends_no_pass),
+        TEST(a_requested_pass_reads_in_key_order),
+        TEST(the_tokens_name_the_keys_of_a_corrupt_block),
+        TEST(a_corrupt_first_block_leaves_the_pass_to_the_tokens),
+        TEST(a_marked_record_that_has_vanished_loses_its_mark),
+        TEST(a_restored_pass_reads_the_rest_and_its_gap),
+        TEST(a_pass_of_an_older_release_goes_on_at_its_token),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,8 +21,11 @@ bool entropy_equal(struct core *core, uint32_t partition, node_id peer);
 /* Serves Roots (entropy_roots.c). */
 void entropy_handle_roots(struct core *core, const struct rpc_request *request);
 
-/* Reads back what TOYSTORE_META keeps under "scrub". */
+/* Restore the scrub's position from these rows of TOYSTORE_META. Call them in this order. */
+#define META_SCRUB      "scrub"
+#define META_SCRUB_KEYS "scrub-keys"
 void scrub_restore(struct core *core, struct slice value);
+void scrub_restore_keys(struct core *core, struct slice value);
 
 /* entropy_round.c: a round that a person asked for, and how far it is. */
 struct entropy_progress {

@@ -3,6 +3,7 @@
 #define TOYSTORE_CORE_ENTROPY_PRIV_H
 
 #include "core/repair/entropy.h"
+#include "core/repair/scrub_keys.h"
 #include "core/replica/sync.h"
 #include "core/state/state.h"
 #include "rules/electorate.h"
@@ -19,16 +20,15 @@ enum {
     ENTROPY_TRANSIT_MS = 30000, /* as long as a new chunk may be on its way to a replica */
     ENTROPY_KEYS_MAX = ENTROPY_SYNCS_MAX * SYNC_OPEN_MAX, /* differences being dealt with */
     SCRUB_TICK_KEYS = 32,       /* records read again in one tick, and in one scan */
+    SCRUB_ASKED_KEYS = 512,     /* in one scan of a requested pass */
     SCRUB_TICK_BYTES = 2 << 20, /* what was read beyond these is paid by ticks without */
     SCRUB_READS_MAX = 16,       /* records that are read at a time */
-    SCRUB_SAVE_SCANS = 16, /* the cursor is kept after so many */
+    SCRUB_SAVE_SCANS = 16, /* the background pass stores its position after so many */
     SCRUB_REST_TICKS = 60, /* between two passes */
     SCRUB_START_TICKS = 2, /* before the first step, which opens tables all over a large store */
     SCRUB_DAYS = 25 /* longest time from the end of a pass to the end of the next, with a margin
                        for restarts and busy disks within 30 days */
 };
-
-#define META_SCRUB "scrub"
 
 /* Peers are bits: places in the partition's electorate. */
 struct entropy_partition {
@@ -53,20 +53,28 @@ struct entropy_sync {
     bool differed;
 };
 
+/* The result of the scan with which a step of the scrub begins. */
+struct scrub_page {
+    struct blob *keys[SCRUB_ASKED_KEYS]; /* of the records to read */
+    size_t first, count;
+    struct blob *last; /* the last key or token that the scan has covered, or NULL */
+    bool is_last;      /* no rows follow */
+    bool failed;       /* the step is repeated at the next tick */
+};
+
 /* Where the scrub is (entropy_scrub.c). */
 struct scrub {
-    struct hash128 after, before; /* the last token of this step, and of the previous one */
+    struct scrub_keys by_key;
+    struct hash128 after; /* the last token that has been read */
+    struct scrub_page page;
     struct pace_step step;
     bool running;        /* a step waits for its turn, or reads */
     bool asked, restart; /* `repair` has requested a pass; it begins with the next step */
-    bool is_last;        /* this step ends the pass */
-    bool failed;         /* this step is repeated at the next tick */
+    bool has_stored_keys; /* META_SCRUB_KEYS may exist */
     unsigned rest, unsaved, reads;
     uint64_t bytes, keys_read, passes;
     double owed; /* the share of all tokens still to read now, to end this pass within SCRUB_DAYS;
                     negative: ahead */
-    struct blob *keys[SCRUB_TICK_KEYS];
-    size_t first, count;
 };
 
 struct entropy {

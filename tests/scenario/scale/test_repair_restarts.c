@@ -4,7 +4,7 @@
 
 #include "core/repair/entropy_priv.h"
 
-enum { SCAN_MS = 40, BATCH_KEYS = SWEEP_BATCH_SCANS * SWEEP_REPAIR_SCAN };
+enum { LOAD_MS = 20, SCAN_MS = 40, BATCH_KEYS = SWEEP_BATCH_SCANS * SWEEP_REPAIR_SCAN };
 
 static void configure(unsigned node, struct core_config *config)
 {
@@ -139,7 +139,7 @@ static void start_slow_repair(unsigned chunks)
     start();
     store_chunks(chunks);
     cluster_run_ms(10000);
-    cluster_slow_reads(0, 0, SCAN_MS);
+    cluster_slow_reads(0, LOAD_MS, SCAN_MS);
     assert_false(ask_round(ROUND_JOIN));
 }
 

@@ -1,0 +1,41 @@
+/* scrub_keys: how far a requested scrub has read the records in key order, and which ones it has
+ * skipped (entropy_scrub.c).
+ *
+ * A corrupt block hides its keys from a scan. The scan then seeks further and further ahead, until
+ * it succeeds again. One range, the *gap*, covers all that it has skipped.
+ *
+ * Invariant: every record before `next` has been read, except those in the gap. */
+#ifndef TOYSTORE_CORE_REPAIR_SCRUB_KEYS_H
+#define TOYSTORE_CORE_REPAIR_SCRUB_KEYS_H
+
+#include "base/buf.h"
+
+enum scrub_keys_state {
+    SCRUB_KEYS_NONE, /* no record counts as read: the pass is in token order alone */
+    SCRUB_KEYS_READING,
+    SCRUB_KEYS_ENDED /* `next` counts as behind the last key */
+};
+
+/* Zero-initialized, its state is SCRUB_KEYS_NONE. A NULL blob is the empty key. */
+struct scrub_keys {
+    enum scrub_keys_state state;
+    uint64_t count, total; /* keys that were read, and an estimate of all */
+    struct blob *next;
+    struct blob *gap_from, *gap_to;
+};
+
+/* Frees the keys, and leaves the state SCRUB_KEYS_NONE. */
+void scrub_keys_clear(struct scrub_keys *keys);
+/* Notes that `count` more records have been read, up to and including `last`. */
+void scrub_keys_advance(struct scrub_keys *keys, struct slice last, size_t count);
+/* Notes that a scan from `next` has failed. Moves `next` behind a prefix that is one byte shorter,
+ * or clears `keys` if there is none. */
+void scrub_keys_skip(struct scrub_keys *keys);
+/* Returns true if the scan has ended, and has not skipped this key. */
+bool scrub_keys_cover(const struct scrub_keys *keys, struct slice key);
+
+void scrub_keys_encode(struct buf *out, const struct scrub_keys *keys);
+/* Replaces *keys, or clears it if the bytes are malformed. */
+void scrub_keys_decode(struct slice bytes, struct scrub_keys *keys);
+
+#endif
