@@ -24,6 +24,7 @@ disk_tests = [
   'removed_directory',
   'lost_in_snapshot',
   'power_loss',
+  'reads_in_key_order',
   'refetch_pause',
   'repair',
   'repair_suspicion',
