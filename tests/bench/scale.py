@@ -17,6 +17,7 @@ SPACE_PER_FILE = 1250  # the store, and a second one that a rebalance or a salva
 SPACE_PER_NAME = 2500
 MEMORY_GROWTH_MAX = 1.2
 COST_GROWTH_MAX = 2
+OTHER = ", other build"
 
 
 def numbers(text):
@@ -31,6 +32,7 @@ parser.add_argument("--files", default="2000000,20000000", type=numbers)
 parser.add_argument("--names", default="1000,100000,1000000", type=numbers)
 parser.add_argument("--keep")
 parser.add_argument("--seconds", type=int)
+parser.add_argument("--against", type=os.path.abspath)
 parser.add_argument("--list", action="store_true")
 parser.add_argument("--quick", action="store_true")
 options = parser.parse_intermixed_args()
@@ -42,13 +44,14 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def open_cluster(directory):
-    return contextlib.closing(Cluster(options.build, directory, None if options.quick else MemoryGroups()))
+def open_cluster(directory, programs):
+    return contextlib.closing(Cluster(options.build, directory, None if options.quick else MemoryGroups(), programs))
 
 
 def run_nodes(directory, count, action=None):
-    """Starts the nodes, and stops them cleanly once they have settled."""
-    with open_cluster(directory) as cluster:
+    """Starts the nodes, and stops them cleanly once they have settled. An older build cannot open
+    the store of a newer one, so these are the other build's."""
+    with open_cluster(directory, options.against or options.build) as cluster:
         for number in range(1, count + 1):
             cluster.start(number)
         cluster.settle()
@@ -80,13 +83,13 @@ def build_store(shape, files, place):
     say(f"built the {shape} store of {files} files in {time.monotonic() - began:.0f} s: {size}")
 
 
-def run_job(name, files, place):
-    """Returns the costs by row, and whether the job has failed."""
+def run_job(name, files, place, programs):
+    """Returns the costs by row, the files per second by row, and whether the job has failed."""
     function, nodes = JOBS[name]
     directory = f"{options.work}/job"
     link_tree(f"{place}/{nodes}", directory)
     has_failed = False
-    with open_cluster(directory) as cluster:
+    with open_cluster(directory, programs) as cluster:
         try:
             for number in range(1, nodes + 1):
                 cluster.start(number)
@@ -100,7 +103,17 @@ def run_job(name, files, place):
     shutil.rmtree(directory)
     for row, cost in cluster.costs.items():
         say(f"{row}, {files} files: " + ", ".join(f"{cell(value)} {field}" for field, value in cost.items()))
-    return cluster.costs, has_failed
+    rates = {row: files * share / cluster.costs[row]["s"] for row, share in cluster.done.items() if share}
+    return cluster.costs, rates, has_failed
+
+
+def compare(name, files, place, rates):
+    """Runs the job with the other build. Returns its costs by row, a line for each ratio, and whether it has failed."""
+    costs, other_rates, has_failed = run_job(name, files, place, options.against)
+    lines = [f"{row}, {files} files: {rates[row] / rate:.2f} times as fast as the other build "
+             f"({rates[row]:.0f} and {rate:.0f} files of the store per second)"
+             for row, rate in other_rates.items() if row in rates]
+    return {row + OTHER: cost for row, cost in costs.items()}, lines, has_failed
 
 
 def cell(value):
@@ -122,7 +135,8 @@ def memory_grows(costs, sizes):
     """A short job fills the caches of a large store sooner, because opening a table reads its index. So
     each job is granted at least the memory that serving requests takes in the first store."""
     peaks = {row: [by_size[size]["node, MiB"] for size in (sizes[0], sizes[-1])]
-             for row, by_size in costs.items() if sizes[0] in by_size and sizes[-1] in by_size}
+             for row, by_size in costs.items()
+             if sizes[0] in by_size and sizes[-1] in by_size and not row.endswith(OTHER)}
     serving = max((small for row, (small, _) in peaks.items() if row.endswith((" gets", " puts"))), default=0)
     growing = [row for row, (small, large) in peaks.items() if large > MEMORY_GROWTH_MAX * max(small, serving)]
     for row in growing:
@@ -155,20 +169,25 @@ def run_jobs(shape, jobs):
     """Returns whether a job has failed, or has a cost that grows."""
     sizes, is_flat = SIZES[shape], shape == "flat"
     check_space((SPACE_PER_NAME if is_flat else SPACE_PER_FILE) * max(sizes))
-    costs, has_failed = {}, False
+    costs, ratios, has_failed = {}, [], False
     for files in sizes:
         place = f"{stores}/flat-{files}" if is_flat else f"{stores}/{files}"
         if not os.path.exists(place):
             build_store(shape, files, place)
         for name in jobs:
-            rows, failed = run_job(name, files, place)
+            rows, rates, failed = run_job(name, files, place, options.build)
             has_failed |= failed
+            if options.against:
+                other_rows, lines, failed = compare(name, files, place, rates)
+                rows, ratios, has_failed = {**rows, **other_rows}, ratios + lines, has_failed or failed
             for row, cost in rows.items():
                 costs.setdefault(row, {})[files] = cost
         if not options.keep:
             shutil.rmtree(place)
     if costs:
         print_table(costs)
+    for line in ratios:
+        print(line)
     return (cost_grows(costs) if is_flat else memory_grows(costs, sizes)) or has_failed
 
 
@@ -179,6 +198,8 @@ def main():
     chosen = set(options.jobs or JOBS)
     if not chosen <= {*JOBS, "flat"} or any(size <= 0 or size % 1000 for size in SIZES["tree"] + SIZES["flat"]):
         parser.error(f"the jobs are {', '.join(JOBS)}; the sizes must be multiples of 1000")
+    if options.against and not os.access(f"{options.against}/fs/toystored", os.X_OK):
+        parser.error("--against needs a build directory that has fs/toystored")
     flat = [name for name in JOBS if name.startswith("flat-") and chosen & {name, "flat"}]
     chosen -= {*flat, "flat"}
     tree = [name for name in JOBS if name in chosen or (name == "requests" and chosen and len(SIZES["tree"]) > 1)]

@@ -83,11 +83,13 @@ def process_figure(process, file, field):
 
 
 class Cluster:
-    """Nodes n1, n2, ... in `directory`. `groups` is None for the tiny stores of --quick."""
+    """Nodes n1, n2, ... in `directory`. `groups` is None for the tiny stores of --quick.
+    The nodes, mounts and commands come from the build directory `programs`, and the tools from `build`."""
 
-    def __init__(self, build, directory, groups):
-        self.build, self.directory, self.groups = build, directory, groups
+    def __init__(self, build, directory, groups, programs=None):
+        self.build, self.directory, self.groups, self.programs = build, directory, groups, programs or build
         self.nodes, self.mounts, self.costs = {}, {}, {}
+        self.done = {}  # by row: the share of the work that the job has done, if that is known
         self.deadline, self.command_cpu_s, self.command_mib, self.polled_bytes = None, 0, 0, 0
         self.rows_file = f"{directory}/rows"
         write_text(self.rows_file, 8 * "\0")
@@ -110,7 +112,7 @@ class Cluster:
         options = ("--s3", s3_address(number), *(["--seed", "127.0.0.1"] if number > 1 else []), *options)
         self.nodes[number] = self.spawn(
             ["env", f"LD_PRELOAD={self.build}/tests/bench/libcount_rows.so", f"ROWS_FILE={self.rows_file}",
-             "ASAN_OPTIONS=verify_asan_link_order=0", f"{self.build}/{program}", "--data",
+             "ASAN_OPTIONS=verify_asan_link_order=0", f"{self.programs}/{program}", "--data",
              f"{self.directory}/n{number}", "--name", f"n{number}", "--host", f"127.0.0.{number}", *options],
             f"n{number}")
 
@@ -130,8 +132,8 @@ class Cluster:
     def mount(self, *options):
         path = f"{self.directory}/m{len(self.mounts)}"
         os.mkdir(path)
-        self.mounts[path] = self.spawn([f"{self.build}/fs/mount.toystore", path, "-f", "--seed", "127.0.0.1", "--host",
-                                        f"127.0.1.{len(self.mounts) + 1}", *options], "mount")
+        self.mounts[path] = self.spawn([f"{self.programs}/fs/mount.toystore", path, "-f", "--seed", "127.0.0.1",
+                                        "--host", f"127.0.1.{len(self.mounts) + 1}", *options], "mount")
         self.wait_for(lambda: os.path.ismount(path))
         return path
 
@@ -188,7 +190,7 @@ class Cluster:
         """Runs toystore, and returns the file with its output."""
         path = os.path.join(self.directory, output)
         with open(path, "wb") as file:
-            process = self.spawn([f"{self.build}/fs/cli/toystore", "--node", "127.0.0.1", *words], "command",
+            process = self.spawn([f"{self.programs}/fs/cli/toystore", "--node", "127.0.0.1", *words], "command",
                                  stdout=file)
 
         def has_ended():
@@ -233,7 +235,7 @@ class Cluster:
         outcome = "failed"
         try:
             yield
-            outcome = ""
+            outcome, self.done[name] = "", 1
         except CutOff:
             outcome = "cut off"
             raise

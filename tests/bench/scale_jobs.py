@@ -11,7 +11,7 @@ import time
 from large_cluster import read_text, run
 from register_load import Client, pack, unpack
 from s3client import Client as S3Client
-from scale_cluster import Failed, s3_address
+from scale_cluster import CutOff, Failed, s3_address
 
 JOBS = {}
 FILES_PER_PACK = 2000  # 100 million files in 50 TB
@@ -107,7 +107,11 @@ def check(bench):
 
 @job()
 def repair(bench):
-    bench.command("repair", "repair")
+    try:
+        bench.command("repair", "repair")
+    except CutOff:
+        bench.cluster.done["repair"] = bench.cluster.report().get("scrub_permille", 0) / 1000
+        raise
 
 
 @job()
