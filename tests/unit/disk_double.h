@@ -18,7 +18,7 @@ struct disk_action {
     struct blob *key, *end;
     size_t limit;
     struct batch batch;
-    bool durable;
+    bool durable, keys_only;
     struct resume resume;
 };
 
@@ -35,6 +35,7 @@ static struct disk_double {
     int fail_records;         /* that of all loads of records */
     int fail_scans;           /* that of all scans, which then find nothing */
     struct slice bad_block;   /* if not empty, loads and scans fail at records with this prefix */
+    bool has_readable_keys;   /* in the bad block: only its values are corrupt */
     size_t backward_loads;    /* of records that sort before the one that was loaded last */
     size_t last_loaded;
     size_t commits, durables; /* made so far */
@@ -90,7 +91,9 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
 void disk_scan_keys(struct core *core, enum toystore_space space, struct slice from,
                     struct slice to, size_t limit, struct resume resume)
 {
+    struct disk_double *disk = disk_of(core);
     disk_scan(core, space, from, to, limit, resume);
+    disk->queue[disk->first + disk->count - 1].keys_only = true;
 }
 
 /* These disks have no removed rows to pass. */
@@ -177,12 +180,13 @@ static void disks_scan(struct core *core, const struct disk_action *action)
             event.more = true;
             break;
         }
-        if (disk_is_bad(disk, action->space, blob_slice(pair->key))) {
+        if (disk_is_bad(disk, action->space, blob_slice(pair->key)) &&
+            !(action->keys_only && disk->has_readable_keys)) {
             event.status = -EUCLEAN;
             break;
         }
-        pairs[event.pair_count++] =
-            (struct scan_pair){blob_slice(pair->key), blob_slice(pair->value)};
+        pairs[event.pair_count++] = (struct scan_pair){
+            blob_slice(pair->key), blob_slice(action->keys_only ? NULL : pair->value)};
     }
     event.pairs = pairs;
     action->resume.fn(core, &event, action->resume);

@@ -373,9 +373,37 @@ static void test_a_requested_pass_reads_in_key_order(void **state)
 {
     (void)state;
     struct core *core = fill_isolated_node();
+    size_t loads = disks[1].loads;
     scrub_begin(core);
     assert_int_equal(finish_pass(core), ASKED_KEYS);
     assert_int_equal(disks[1].backward_loads, 0);
+    assert_in_range(disks[1].loads - loads, ASKED_KEYS / 40, ASKED_KEYS / 8);
+}
+
+static void test_a_requested_pass_finds_each_wrong_checksum(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    for (size_t i = 500; i < 530; i++) {
+        struct blob *stored = disks[1].spaces[TOYSTORE_RECORDS].pairs[i].value;
+        stored->data[stored->size - 1] ^= 1;
+    }
+    scrub_begin(core);
+    finish_pass(core);
+    assert_int_equal(tree_marked_count(core), 30);
+}
+
+/* The marked records are read again, by their tokens. */
+static void test_an_unreadable_value_makes_the_scan_skip_nothing(void **state)
+{
+    (void)state;
+    struct core *core = fill_isolated_node();
+    disks[1].bad_block = slice_str("k063");
+    disks[1].has_readable_keys = true;
+    scrub_begin(core);
+    assert_int_equal(finish_pass(core), ASKED_KEYS + 10);
+    assert_int_equal(tree_marked_count(core), 10);
+    assert_in_range(disks[1].backward_loads, 1, 10);
 }
 
 static void test_the_tokens_name_the_keys_of_a_corrupt_block(void **state)
@@ -472,6 +500,8 @@ int main(void)
         TEST(a_pass_goes_on_after_a_restart),
         TEST(a_scan_that_fails_ends_no_pass),
         TEST(a_requested_pass_reads_in_key_order),
+        TEST(a_requested_pass_finds_each_wrong_checksum),
+        TEST(an_unreadable_value_makes_the_scan_skip_nothing),
         TEST(the_tokens_name_the_keys_of_a_corrupt_block),
         TEST(a_corrupt_first_block_leaves_the_pass_to_the_tokens),
         TEST(a_marked_record_that_has_vanished_loses_its_mark),

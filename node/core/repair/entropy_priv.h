@@ -21,6 +21,7 @@ enum {
     ENTROPY_KEYS_MAX = ENTROPY_SYNCS_MAX * SYNC_OPEN_MAX, /* differences being dealt with */
     SCRUB_TICK_KEYS = 32,       /* records read again in one tick, and in one scan */
     SCRUB_ASKED_KEYS = 512,     /* in one scan of a requested pass */
+    SCRUB_LOAD_BYTES = 2048,    /* half a block of the database */
     SCRUB_TICK_BYTES = 2 << 20, /* what was read beyond these is paid by ticks without */
     SCRUB_READS_MAX = 16,       /* records that are read at a time */
     SCRUB_SAVE_SCANS = 16, /* the background pass stores its position after so many */
@@ -55,8 +56,9 @@ struct entropy_sync {
 
 /* The result of the scan with which a step of the scrub begins. */
 struct scrub_page {
-    struct blob *keys[SCRUB_ASKED_KEYS]; /* of the records to read */
+    struct blob *keys[SCRUB_ASKED_KEYS]; /* of the records to load */
     size_t first, count;
+    size_t rows;       /* of a scan of records */
     struct blob *last; /* the last key or token that the scan has covered, or NULL */
     bool is_last;      /* no rows follow */
     bool failed;       /* the step is repeated at the next tick */
@@ -73,6 +75,7 @@ struct scrub {
     bool has_stored_keys; /* META_SCRUB_KEYS may exist */
     unsigned rest, unsaved, reads;
     uint64_t bytes, keys_read, passes;
+    size_t unloaded_bytes; /* of the records that were only scanned since the last load */
     double owed; /* the share of all tokens still to read now, to end this pass within SCRUB_DAYS;
                     negative: ahead */
 };

@@ -8,9 +8,9 @@
  * within SCRUB_DAYS.
  *
  * A pass that `toystore repair` has asked for takes every turn that it can get, also after a
- * restart. It first reads the records in key order, in which they lie on the disk. It then follows
- * the tokens too, but reads only the records that the first scan may have missed: those that it has
- * skipped (scrub_keys.h), and those that are marked as corrupt, which may have vanished. */
+ * restart. It scans the records in key order, in which they lie on the disk. That scan may miss two
+ * kinds of records: those that it has skipped (scrub_keys.h), and those that are marked as corrupt,
+ * which may have vanished or be intact again. If there are any, the tokens name them. */
 #include "core/repair/entropy_priv.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
@@ -20,10 +20,11 @@
 /* A pass that is half a day behind its schedule does not rest, and gets a larger share. */
 static const double BEHIND = 0.5 / (double)SCRUB_DAYS;
 /* The share of a requested pass that the records in key order take. */
-static const double KEY_ORDER_SHARE = 0.8;
+static const double KEY_ORDER_SHARE = 0.9;
 
 /* The byte after the token in META_SCRUB, which only a requested pass has. */
 enum { ASKED_BY_TOKEN, ASKED_BY_KEY };
+enum { WITH_VALUES, KEYS_ONLY }; /* a scan of records */
 
 static void read_more(struct core *core);
 static void step_on_turn(struct core *core, struct pace_step *step);
@@ -134,11 +135,18 @@ static void pass_end(struct scrub *scrub)
 static void advance_by_key(struct scrub_keys *keys, const struct scrub_page *page)
 {
     if (page->last != NULL)
-        scrub_keys_advance(keys, blob_slice(page->last), page->count);
+        scrub_keys_advance(keys, blob_slice(page->last), page->rows);
     if (page->is_last)
         keys->state = SCRUB_KEYS_ENDED;
     else if (page->last == NULL)
         scrub_keys_skip(keys);
+}
+
+/* A rebuild of the trees may yet find marks. */
+static bool needs_tokens(const struct core *core)
+{
+    return !scrub_keys_cover_all(&core->entropy->scrub.by_key) || tree_any_marked(core) ||
+           recount_is_running(core, RECOUNT_TREES);
 }
 
 /* Moves the position behind the page, all of whose records have been read. */
@@ -153,7 +161,7 @@ static void advance(struct core *core)
     else if (page->last != NULL)
         memcpy(scrub->after.bytes, page->last->data, sizeof scrub->after.bytes);
     scrub->owed -= share_done(scrub) - done_before;
-    if (page->is_last && !is_by_key)
+    if (page->is_last && !(is_by_key && needs_tokens(core)))
         pass_end(scrub);
     if (++scrub->unsaved >= SCRUB_SAVE_SCANS || scrub->asked || page->is_last)
         save_cursor(core, false);
@@ -214,18 +222,42 @@ static void read_more(struct core *core)
         step_end(core);
 }
 
-/* A scan that fails returns the keys before the error, so the next one fails without any. */
-static void step_on_keys(struct core *core, const struct core_event *event, struct resume resume)
+/* For an intact record, a load adds only two things to the scan: it checks the body of a chunk, and
+ * it reads the database's filters. A block of those covers at least one block of records, so a load
+ * every SCRUB_LOAD_BYTES is enough for that. */
+static void take_record(struct scrub *scrub, const struct scan_pair *pair)
 {
-    (void)resume;
-    struct scrub_page *page = &core->entropy->scrub.page;
+    struct entry entry;
+    if (key_has_prefix(pair->key, KEY_LAYOUTS)) /* they are in no tree, which could repair them */
+        return;
+    scrub->unloaded_bytes += pair->key.size + pair->value.size;
+    if (scrub->unloaded_bytes < SCRUB_LOAD_BYTES && !key_is_immutable(pair->key) &&
+        entry_decode(pair->value, &entry) == 0) {
+        scrub->keys_read++;
+        return;
+    }
+    scrub->unloaded_bytes = 0;
+    scrub->page.keys[scrub->page.count++] = blob_copy(pair->key);
+}
+
+/* A scan that fails returns the rows before the error, so the next one fails without any. If only
+ * a value is unreadable, a scan of the keys still succeeds; all those records are then loaded. */
+static void step_on_records(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct scrub *scrub = &core->entropy->scrub;
+    struct scrub_page *page = &scrub->page;
+    if (event->status != 0 && event->pair_count == 0 && resume.index == WITH_VALUES) {
+        disk_scan_keys(core, TOYSTORE_RECORDS, blob_slice(scrub->by_key.next), slice_of(NULL, 0),
+                       SCRUB_ASKED_KEYS, resume_to(step_on_records, 0, KEYS_ONLY));
+        return;
+    }
     page->failed = false;
     page->is_last = event->status == 0 && !event->more;
+    page->rows = event->pair_count;
     if (event->pair_count > 0)
         page->last = blob_copy(event->pairs[event->pair_count - 1].key);
     for (size_t i = 0; i < event->pair_count; i++)
-        if (!key_has_prefix(event->pairs[i].key, KEY_LAYOUTS)) /* no tree would repair those */
-            page->keys[page->count++] = blob_copy(event->pairs[i].key);
+        take_record(scrub, &event->pairs[i]);
     read_more(core);
 }
 
@@ -257,14 +289,14 @@ static void step_on_tokens(struct core *core, const struct core_event *event, st
     read_more(core);
 }
 
-static void scan_keys(struct core *core, struct scrub_keys *keys)
+static void scan_records(struct core *core, struct scrub_keys *keys)
 {
     uint64_t total = 0;
     for (uint32_t i = 0; i < view_partition_count(core); i++)
         total += tree_key_count(core, i);
     keys->total = max_u64(keys->total, total);
-    disk_scan_keys(core, TOYSTORE_RECORDS, blob_slice(keys->next), slice_of(NULL, 0),
-                   SCRUB_ASKED_KEYS, resume_to(step_on_keys, 0, 0));
+    disk_scan(core, TOYSTORE_RECORDS, blob_slice(keys->next), slice_of(NULL, 0), SCRUB_ASKED_KEYS,
+              resume_to(step_on_records, 0, WITH_VALUES));
 }
 
 static void scan_tokens(struct core *core, const struct scrub *scrub)
@@ -286,7 +318,7 @@ static void step_on_turn(struct core *core, struct pace_step *step)
         scrub->restart = false;
     }
     if (scrub->by_key.state == SCRUB_KEYS_READING)
-        scan_keys(core, &scrub->by_key);
+        scan_records(core, &scrub->by_key);
     else
         scan_tokens(core, scrub);
 }

@@ -50,6 +50,11 @@ bool scrub_keys_cover(const struct scrub_keys *keys, struct slice key)
                                                slice_compare(key, blob_slice(keys->gap_to)) >= 0);
 }
 
+bool scrub_keys_cover_all(const struct scrub_keys *keys)
+{
+    return keys->state == SCRUB_KEYS_ENDED && blob_slice(keys->gap_to).size == 0;
+}
+
 void scrub_keys_encode(struct buf *out, const struct scrub_keys *keys)
 {
     assert(keys->state != SCRUB_KEYS_NONE);

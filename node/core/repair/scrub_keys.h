@@ -33,6 +33,7 @@ void scrub_keys_advance(struct scrub_keys *keys, struct slice last, size_t count
 void scrub_keys_skip(struct scrub_keys *keys);
 /* Returns true if the scan has ended, and has not skipped this key. */
 bool scrub_keys_cover(const struct scrub_keys *keys, struct slice key);
+bool scrub_keys_cover_all(const struct scrub_keys *keys);
 
 void scrub_keys_encode(struct buf *out, const struct scrub_keys *keys);
 /* Replaces *keys, or clears it if the bytes are malformed. */
