@@ -19,6 +19,12 @@ static struct read_run *find_run(struct read_ahead *ahead, uint64_t directory)
     return NULL;
 }
 
+static void run_restart(struct read_run *run, size_t patience)
+{
+    run->hits = run->misses = 0;
+    run->patience = min_size(patience, READ_AHEAD_PATIENCE_MAX);
+}
+
 static struct read_run *replace_oldest_run(struct read_ahead *ahead, uint64_t directory)
 {
     struct read_run *oldest = ahead->runs;
@@ -26,7 +32,8 @@ static struct read_run *replace_oldest_run(struct read_ahead *ahead, uint64_t di
         if (ahead->runs[i].used < oldest->used)
             oldest = &ahead->runs[i];
     oldest->directory = directory;
-    oldest->length = oldest->key.size = 0;
+    oldest->key.size = 0;
+    run_restart(oldest, READ_AHEAD_RUN_MIN);
     return oldest;
 }
 
@@ -39,15 +46,20 @@ size_t read_ahead_note(struct read_ahead *ahead, struct slice key, bool has_miss
     if (run == NULL)
         run = replace_oldest_run(ahead, directory);
     int order = slice_compare(key, buf_slice(&run->key));
-    run->length = order < 0 ? 1 : run->length + (order > 0);
     run->used = ++ahead->reads;
+    if (order == 0)
+        return 0;
+    if (order < 0)
+        run_restart(run, READ_AHEAD_RUN_MIN);
     run->key.size = 0;
     buf_append(&run->key, key.data, key.size);
-    if (!has_missed || run->length < READ_AHEAD_RUN_MIN)
+    ++*(has_missed ? &run->misses : &run->hits);
+    bool was_useful = run->hits >= READ_AHEAD_RUN_MIN;
+    if (!has_missed || (!was_useful && run->misses < run->patience))
         return 0;
-    size_t rows = min_size(READ_AHEAD_ROWS_PER_READ * run->length, READ_AHEAD_ROWS_MAX);
-    run->length = 0;
-    return rows;
+    size_t rows = READ_AHEAD_ROWS_PER_HIT * max_size(run->hits, READ_AHEAD_RUN_MIN);
+    run_restart(run, was_useful ? READ_AHEAD_RUN_MIN : 2 * run->patience);
+    return min_size(rows, READ_AHEAD_ROWS_MAX);
 }
 
 void read_ahead_free(struct read_ahead *ahead)

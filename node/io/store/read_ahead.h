@@ -12,8 +12,9 @@
 
 enum {
     READ_AHEAD_DIRECTORIES = 64,
-    READ_AHEAD_RUN_MIN = 8,       /* one in 40,320 random sequences of this length ascends */
-    READ_AHEAD_ROWS_PER_READ = 3, /* bounds the waste if a program reads only some of the files */
+    READ_AHEAD_RUN_MIN = 8, /* one in 40,320 random sequences of this length ascends */
+    READ_AHEAD_PATIENCE_MAX = 32,
+    READ_AHEAD_ROWS_PER_HIT = 3, /* a replica gets only some of the reads of its rows */
     READ_AHEAD_ROWS_MAX = 256,
     READ_AHEAD_BYTES_MAX = 512 << 10
 };
@@ -23,10 +24,11 @@ struct rocks;
 /* The directories that have lately had a miss. Zero-initialized, it is empty. */
 struct read_ahead {
     struct read_run {
-        uint64_t directory; /* a hash of the key up to its last slash */
-        uint64_t used;      /* `reads` at its last read */
-        size_t length;      /* ascending reads since the last read-ahead */
-        struct buf key;     /* of the last read */
+        uint64_t directory;  /* a hash of the key up to its last slash */
+        uint64_t used;       /* `reads` at its last read */
+        size_t hits, misses; /* of the ascending reads since the last read-ahead */
+        size_t patience; /* misses that start a read-ahead; more after one that was of little use */
+        struct buf key;  /* of the last read */
     } runs[READ_AHEAD_DIRECTORIES];
     uint64_t reads;
 };

@@ -280,11 +280,27 @@ static void each_directory_has_its_own_run(void **state)
         for (unsigned reader = 0; reader < READERS; reader++) {
             snprintf(key, sizeof key, "d%u/%u", reader, file);
             assert_int_equal(read_ahead_note(&ahead, slice_str(key), true),
-                             file == READ_AHEAD_RUN_MIN ? file * READ_AHEAD_ROWS_PER_READ : 0);
+                             file == READ_AHEAD_RUN_MIN ? file * READ_AHEAD_ROWS_PER_HIT : 0);
             snprintf(key, sizeof key, "other%u-%u/file", reader, file);
             assert_int_equal(read_ahead_note(&ahead, slice_str(key), true), 0);
         }
     }
+    read_ahead_free(&ahead);
+}
+
+/* The program reads so few of the files that no read-ahead reaches the next one. */
+static void useless_read_ahead_costs_under_a_row_per_read(void **state)
+{
+    enum { READS = 1000 };
+    struct read_ahead ahead = {0};
+    size_t rows = 0;
+    char key[32];
+    (void)state;
+    for (unsigned file = 0; file < READS; file++) {
+        snprintf(key, sizeof key, "d/%04u", file);
+        rows += read_ahead_note(&ahead, slice_str(key), true);
+    }
+    assert_in_range(rows, 1, READS);
     read_ahead_free(&ahead);
 }
 
@@ -539,6 +555,7 @@ int main(void)
         TEST(reads_in_key_order_share_their_hand_offs),
         TEST(other_reads_are_not_read_ahead),
         TEST(each_directory_has_its_own_run),
+        TEST(useless_read_ahead_costs_under_a_row_per_read),
         TEST(a_write_replaces_a_fetched_row),
         TEST(a_value_file_may_go_before_its_fetch_runs),
         TEST(writes_do_not_make_a_scan_start_over),
