@@ -83,6 +83,46 @@ static void call_answered(struct pending *pending, const struct frame *frame)
     remote_result_free(&decoded);
 }
 
+/* Concurrent calls of the file layer read the same directories again and again, so equal gets share
+ * one request for as long as none of its bytes has been sent. The node then reads the key after
+ * each of them was submitted, so the result is as fresh as that of a request of its own. */
+struct shared_get {
+    struct get_reader {
+        toystore_done_fn *done;
+        void *arg;
+    } * readers;
+    size_t count, capacity;
+};
+
+static void shared_get_add(struct shared_get *get, toystore_done_fn *done, void *arg)
+{
+    ARRAY_RESERVE(get->readers, get->count, get->capacity, 1);
+    get->readers[get->count++] = (struct get_reader){done, arg};
+}
+
+static void shared_get_free(struct shared_get *get)
+{
+    free(get->readers);
+    free(get);
+}
+
+static void shared_get_on_result(void *arg, const struct toystore_result *result)
+{
+    struct shared_get *get = arg;
+    for (size_t i = 0; i < get->count; i++)
+        get->readers[i].done(get->readers[i].arg, result);
+    shared_get_free(get);
+}
+
+static void shared_get_forget(struct shared_get *get, const void *arg)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < get->count; i++)
+        if (get->readers[i].arg != arg)
+            get->readers[kept++] = get->readers[i];
+    get->count = kept;
+}
+
 static int face_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                        void *done_arg)
 {
@@ -104,6 +144,19 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
         buf_free(&params);
         return -EINVAL;
     }
+    if (asked.type == TOYSTORE_GET) {
+        struct shared_get *get = map_get(&remote->unsent_gets, buf_slice(&params));
+        if (get != NULL) {
+            shared_get_add(get, done, done_arg);
+            buf_free(&params);
+            return 0;
+        }
+        get = base_alloc(sizeof *get);
+        shared_get_add(get, done, done_arg);
+        map_put(&remote->unsent_gets, buf_slice(&params), get);
+        done = shared_get_on_result;
+        done_arg = get;
+    }
     remote_refresh_clock(remote);
     struct pending *pending = remote_send(remote, METHOD_CALL, buf_slice(&params));
     pending->answered = call_answered;
@@ -117,6 +170,7 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
 
 bool remote_fail_oldest(struct remote *remote)
 {
+    map_free(&remote->unsent_gets);
     if (list_empty(&remote->pending))
         return false;
     struct pending *pending = container_of(list_pop_front(&remote->pending), struct pending, link);
@@ -196,6 +250,7 @@ static bool write_some(struct remote *remote)
 {
     struct buf *out = to_send(remote);
     struct slice left = buf_slice(out);
+    map_free(&remote->unsent_gets);
     ssize_t n = send(remote->fd, left.data + remote->sent, left.size - remote->sent, MSG_NOSIGNAL);
     if (n < 0 && errno == EPIPE)
         return remote_lost(remote, "the node closed the connection");
@@ -330,7 +385,9 @@ void remote_forget(struct remote *remote, const void *done_arg)
     LIST_EACH(link, &remote->pending)
     {
         struct pending *pending = container_of(link, struct pending, link);
-        if (pending->done_arg == done_arg) {
+        if (pending->done == shared_get_on_result) {
+            shared_get_forget(pending->done_arg, done_arg);
+        } else if (pending->done_arg == done_arg) {
             list_remove(link);
             free(pending);
         }
@@ -433,8 +490,12 @@ void remote_reopen(struct remote *remote)
 void remote_close(struct remote *remote)
 {
     open_census_free(remote->census);
-    while (!list_empty(&remote->pending))
-        free(container_of(list_pop_front(&remote->pending), struct pending, link));
+    map_free(&remote->unsent_gets);
+    LIST_ITEMS (struct pending, pending, &remote->pending, link) {
+        if (pending->done == shared_get_on_result)
+            shared_get_free(pending->done_arg);
+        free(pending);
+    }
     remote_free_timers(remote);
     buf_free(&remote->in);
     buf_free(&remote->out);

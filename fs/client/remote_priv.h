@@ -6,6 +6,7 @@
 #include "client/remote.h"
 
 #include "base/list.h"
+#include "base/map.h"
 #include "rules/layout.h"
 #include "wire/frame.h"
 
@@ -50,6 +51,7 @@ struct remote {
     uint64_t at_us;           /* see remote_be_at() */
     struct frame_scanner scanner;
     struct list pending, timers_set;
+    struct map unsent_gets; /* encoded parameters -> struct shared_get; see remote.c */
     char node[300]; /* its address, as it was given */
     char error[200];
 };
