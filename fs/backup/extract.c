@@ -1,8 +1,9 @@
 /* Creates the members of an archive in the store; see extract.h.
  *
- * Commits of regular files overlap, because each one waits for round trips and disk syncs. They are
- * always for different names in one directory, so their order cannot matter. Every other member
- * waits until they have ended. */
+ * Commits of regular files and hard links overlap, because each one waits for round trips and disk
+ * syncs. They are always for different names in one directory, and none replaces the target of a
+ * link that is in progress. A link whose target is being committed starts after that commit. So
+ * the result is that of the archive's order. Every other member waits until they have ended. */
 #include "backup/extract.h"
 
 #include "base/quote.h"
@@ -135,7 +136,12 @@ static void finish_oldest_commit(struct extraction *extraction)
         placement_forget(extraction, commit->path);
         extraction->progress.files++;
     }
+    extraction->file_commits -= commit->target_name == NULL;
+    waitq_discard(&commit->links); /* not empty only if the connection is lost */
     reply_clear(&commit->reply);
+    vfs_node_unref(commit->parent);
+    vfs_node_unref(commit->target_parent);
+    free(commit->target_name);
     free(commit->path);
 }
 
@@ -143,36 +149,143 @@ static void finish_commits(struct extraction *extraction)
 {
     while (extraction->commits_ended < extraction->commits_started)
         finish_oldest_commit(extraction);
+    job_forget_target_parent(extraction); /* the next member may change its path */
 }
 
+/* Returns true if a member at `path` may be created while the commits are in progress. */
 static bool is_independent(struct extraction *extraction, const char *path)
 {
+    if (extraction->commits_ended == extraction->commits_started)
+        return false;
+    const char *name = path_last_name(path);
+    const char *first = commit_at(extraction, extraction->commits_ended)->path;
+    if (!slice_equal(path_parent(path), path_parent(first)))
+        return false;
     for (uint64_t i = extraction->commits_ended; i < extraction->commits_started; i++) {
-        const char *other = commit_at(extraction, i)->path;
-        if (strcmp(path, other) == 0 || !slice_equal(path_parent(path), path_parent(other)))
+        const struct commit *other = commit_at(extraction, i);
+        if (strcmp(name, other->path + (name - path)) == 0 ||
+            (other->is_beside_target && strcmp(name, other->target_name) == 0))
             return false;
     }
-    return true;
+    return !path_map_has(&extraction->deletions, path); /* see job_make_way() */
+}
+
+/* Waits until the commit of `member` may start, and returns its zeroed slot. */
+static struct commit *prepare_commit(struct extraction *extraction, const struct member *member)
+{
+    if (!is_independent(extraction, member->path))
+        finish_commits(extraction);
+    while (extraction->commits_started - extraction->commits_ended == COMMITS_MAX ||
+           extraction->file_commits == FILE_COMMITS_MAX)
+        finish_oldest_commit(extraction);
+    struct commit *commit = commit_at(extraction, extraction->commits_started);
+    *commit = (struct commit){.extraction = extraction};
+    return commit;
+}
+
+static void commit_on_done(void *arg, const struct vfs_result *result)
+{
+    struct commit *commit = arg;
+    reply_store(&commit->reply, result);
+    waitq_wake(&commit->links, result->error);
 }
 
 static void extract_regular_file(struct extraction *extraction, struct tar_reader *reader,
                                  const struct member *member)
 {
-    if (!is_independent(extraction, member->path))
-        finish_commits(extraction);
-    else if (extraction->commits_started - extraction->commits_ended == COMMITS_MAX)
-        finish_oldest_commit(extraction);
-    struct commit *commit = commit_at(extraction, extraction->commits_started);
+    struct commit *commit = prepare_commit(extraction, member);
     struct job job;
     int error = job_begin(&job, extraction, member);
     if (error == 0)
-        error = job_start_regular_file(&job, reader, &commit->reply);
+        error = job_start_regular_file(&job, reader, commit_on_done, commit);
     if (error == 0) {
         commit->path = base_string(slice_str(member->path));
         extraction->commits_started++;
+        extraction->file_commits++;
     } else {
         record_job(&job, error);
     }
+    job_free(&job);
+}
+
+/* ---- hard links ---- */
+
+static const char target_failed[] =
+    "not restored, because it is a hard link to a file that was not";
+static const char target_missing[] = "not restored: the target of this hard link is missing";
+
+static void link_on_done(void *arg, const struct vfs_result *result)
+{
+    const struct vfs_result missing = {.error = -ENOENT, .why = target_missing};
+    commit_on_done(arg, result->error == -ENOENT ? &missing : result);
+}
+
+static void link_on_target_ready(void *arg, int error)
+{
+    struct commit *link = arg;
+    const struct extraction *extraction = link->extraction;
+    if (error < 0)
+        commit_on_done(link, &(struct vfs_result){.error = -ECANCELED, .why = target_failed});
+    else
+        vfs_link(extraction->io->vfs, (struct vfs_path){link->target_parent, link->target_name, 0},
+                 (struct vfs_path){link->parent, path_last_name(link->path), 0},
+                 extraction->existing, link_on_done, link);
+}
+
+/* Returns the commit in progress that creates the name `name`, or NULL. */
+static struct commit *find_commit(struct extraction *extraction, const char *name)
+{
+    for (uint64_t i = extraction->commits_started; i-- > extraction->commits_ended;)
+        if (strcmp(path_last_name(commit_at(extraction, i)->path), name) == 0)
+            return commit_at(extraction, i);
+    return NULL;
+}
+
+/* Fills in `link`, and sets *ret_target to the commit of its target if that is in progress. */
+static int locate_target(struct job *job, struct commit *link, struct commit **ret_target)
+{
+    struct extraction *extraction = job->extraction;
+    const char *target = job->member->target;
+    int error = job_find_target_parent(job, 0, &link->target_parent);
+    if (error == -ENOTDIR || error == -ENOENT) { /* a commit may change a symbolic link there */
+        finish_commits(extraction);
+        error = job_find_target_parent(job, VFS_FOLLOW, &link->target_parent);
+    }
+    link->is_beside_target = error == 0 && slice_equal(vfs_node_prefix(link->target_parent),
+                                                       vfs_node_prefix(job->path.at));
+    *ret_target = link->is_beside_target ? find_commit(extraction, path_last_name(target)) : NULL;
+    /* An older file of that name is not what the archive means. */
+    if ((*ret_target == NULL && path_map_has(&extraction->failed, target)) ||
+        job_obstacle_above(extraction, target) != NULL)
+        job->why = target_failed;
+    else if (error == -ENOENT || error == -ENOTDIR)
+        job->why = target_missing;
+    return job->why != NULL ? -ECANCELED : error;
+}
+
+static void extract_hard_link(struct extraction *extraction, const struct member *member)
+{
+    struct commit *link = prepare_commit(extraction, member), *target = NULL;
+    struct job job;
+    int error = job_begin(&job, extraction, member);
+    if (error == 0)
+        error = locate_target(&job, link, &target);
+    if (error == 0)
+        error = job_make_way(&job);
+    if (error < 0) {
+        vfs_node_unref(link->target_parent);
+        record_job(&job, error);
+        job_free(&job);
+        return;
+    }
+    link->path = base_string(slice_str(member->path));
+    link->parent = vfs_node_ref(job.path.at);
+    link->target_name = base_string(slice_str(path_last_name(member->target)));
+    extraction->commits_started++;
+    if (target != NULL && !target->reply.done)
+        waitq_add(&target->links, link_on_target_ready, link);
+    else
+        link_on_target_ready(link, target != NULL ? target->reply.error : 0);
     job_free(&job);
 }
 
@@ -190,9 +303,8 @@ static void extract_other_file(struct extraction *extraction, const struct membe
     struct job job;
     int error = job_begin(&job, extraction, member);
     if (error == 0)
-        error = member->kind == MEMBER_HARD_LINK ? job_make_hard_link(&job)
-                : member_is_directory(member)    ? job_make_directory(&job, extraction->existing)
-                                                 : job_make_special(&job);
+        error = member_is_directory(member) ? job_make_directory(&job, extraction->existing)
+                                            : job_make_special(&job);
     record_job(&job, error);
     job_free(&job);
 }
@@ -201,7 +313,7 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member)
 {
     bool is_regular = member->kind == MEMBER_FILE && S_ISREG(member->attr.st_mode);
-    if (!is_regular)
+    if (!is_regular && member->kind != MEMBER_HARD_LINK)
         finish_commits(extraction);
     if (member->kind == MEMBER_DELETION_LIST) {
         extraction->is_increment = true;
@@ -224,6 +336,8 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
         extraction->failures++;
     else if (is_regular)
         extract_regular_file(extraction, reader, member);
+    else if (member->kind == MEMBER_HARD_LINK)
+        extract_hard_link(extraction, member);
     else
         extract_other_file(extraction, member);
     narrowed_member_free(&room);

@@ -8,18 +8,28 @@
 #ifndef TOYSTORE_FS_BACKUP_EXTRACT_H
 #define TOYSTORE_FS_BACKUP_EXTRACT_H
 
+#include "base/waitq.h"
 #include "client/access/barrier.h"
 #include "backup/path_map.h"
 #include "backup/settings_restore.h"
 #include "backup/tar_reader.h"
 #include "client/store_io.h"
 
-enum { COMMITS_MAX = 32 };
+/* A link takes more round trips than a file, and holds no data in memory. */
+enum { COMMITS_MAX = 256, FILE_COMMITS_MAX = 32 };
 
-/* A regular file that has been written, and is being published. */
+/* A regular file that has been written and is being published, or a hard link that is being made.
+ */
 struct commit {
+    struct extraction *extraction;
     char *path;
     struct reply reply;
+    struct waitq links; /* to this name, which start when it is complete */
+
+    /* Only for a hard link. */
+    struct vfs_node *parent, *target_parent; /* references */
+    char *target_name;
+    bool is_beside_target; /* the two parents are one directory */
 };
 
 struct extraction {
@@ -45,10 +55,13 @@ struct extraction {
     bool has_leftovers;      /* an archive of the chain has kept files that it deletes */
     char *parent_path;       /* the directory of the previous member */
     struct vfs_node *parent;
+    char *target_parent_path; /* the directory of the previous hard link's target */
+    struct vfs_node *target_parent;
     struct barriers barriers_above, barriers_within; /* see extract_access.h and struct label */
     bool has_narrowed;                               /* and has printed that */
     struct commit commits[COMMITS_MAX];
     uint64_t commits_started, commits_ended;
+    unsigned file_commits; /* in progress */
 };
 
 /* Returns false once the store or the scratch space has failed. */

@@ -43,11 +43,15 @@ void job_forget_parent(struct extraction *extraction)
     extraction->parent_path = NULL;
 }
 
-/* Returns a message if `path` cannot be restored because an ancestor is a directory that failed, or
- * a symbolic link from the archive that is absolute or contains ".."; otherwise NULL. The failed
- * directory would be created with default permissions, and GNU tar does not follow such links
- * either. */
-static const char *obstacle_above(struct extraction *extraction, const char *path)
+void job_forget_target_parent(struct extraction *extraction)
+{
+    vfs_node_unref(extraction->target_parent);
+    free(extraction->target_parent_path);
+    extraction->target_parent = NULL;
+    extraction->target_parent_path = NULL;
+}
+
+const char *job_obstacle_above(struct extraction *extraction, const char *path)
 {
     for (size_t size = 0; path[size] != '\0'; size++) {
         struct slice above = slice_of(path, size);
@@ -150,7 +154,7 @@ static void prepare_attributes(struct job *job)
 int job_begin(struct job *job, struct extraction *extraction, const struct member *member)
 {
     *job = (struct job){.extraction = extraction, .io = extraction->io, .member = member};
-    const char *obstacle = obstacle_above(extraction, member->path);
+    const char *obstacle = job_obstacle_above(extraction, member->path);
     if (obstacle)
         return refuse(job, obstacle);
     if (*member->path == '\0' && !member_is_directory(member))
@@ -167,9 +171,7 @@ void job_free(struct job *job)
 
 /* ---- the kinds of members ---- */
 
-/* Empties the directory at the member's path if a deletion list names that path, so that a file can
- * replace the directory. Returns 0 or a negative errno. */
-static int make_way(struct job *job)
+int job_make_way(struct job *job)
 {
     struct extraction *extraction = job->extraction;
     if (!path_map_has(&extraction->deletions, job->member->path))
@@ -211,7 +213,7 @@ static int write_from_file(struct job *job, struct vfs_file *file)
     return error;
 }
 
-int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit)
+int job_start_regular_file(struct job *job, struct tar_reader *reader, vfs_done_fn *done, void *arg)
 {
     vfs_create(job->io->vfs, job->path, job->extraction->existing, NULL, reply_store,
                next_call(job));
@@ -221,7 +223,7 @@ int job_start_regular_file(struct job *job, struct tar_reader *reader, struct re
     struct vfs_file *file = job->call.file;
     error = job->member->file ? write_from_file(job, file) : write_from_archive(job, file, reader);
     if (error == 0)
-        error = make_way(job);
+        error = job_make_way(job);
     if (error < 0) {
         if (!store_io_is_stuck(job->io))
             vfs_close(file);
@@ -229,30 +231,42 @@ int job_start_regular_file(struct job *job, struct tar_reader *reader, struct re
     }
     job->attributes.set |= VFS_SET_SIZE;
     vfs_set_origin(file, job->member->file ? vfs_origin(job->member->file) : job->member->origin);
-    vfs_commit(file, &job->attributes, reply_store, commit);
+    vfs_commit(file, &job->attributes, done, arg);
     return 0;
 }
 
-int job_make_hard_link(struct job *job)
+int job_find_target_parent(struct job *job, unsigned flags, struct vfs_node **ret)
 {
     struct extraction *extraction = job->extraction;
-    const char *target = job->member->target;
-    struct vfs_path from = {extraction->top, target, VFS_FOLLOW_PARENTS};
-    /* An older file of that name is not what the archive means. */
-    if (path_map_has(&extraction->failed, target) || obstacle_above(extraction, target))
-        return refuse(job, "not restored, because it is a hard link to a file that was not");
-    int error = make_way(job);
-    if (error < 0)
-        return error;
-    vfs_link(job->io->vfs, from, job->path, extraction->existing, reply_store, next_call(job));
-    error = wait_for_call(job);
-    return error == -ENOENT ? refuse(job, "not restored: the target of this hard link is missing")
-                            : error;
+    struct slice parent = path_parent(job->member->target);
+    struct vfs_node *known = NULL;
+    if (slice_equal(parent, path_parent(job->member->path)))
+        known = job->path.at;
+    else if (extraction->target_parent != NULL &&
+             slice_equal(parent, slice_str(extraction->target_parent_path)))
+        known = extraction->target_parent;
+    if (known != NULL) {
+        *ret = vfs_node_ref(known);
+        return 0;
+    }
+    job_forget_target_parent(extraction);
+    extraction->target_parent_path = base_string(parent);
+    vfs_stat(job->io->vfs,
+             (struct vfs_path){extraction->top, extraction->target_parent_path, flags}, reply_store,
+             next_call(job));
+    if (wait_for_call(job) < 0)
+        return job->call.error;
+    if (!S_ISDIR(job->call.attr.st_mode))
+        return -ENOTDIR;
+    if (flags == 0)
+        extraction->target_parent = vfs_node_ref(job->call.node);
+    *ret = vfs_node_ref(job->call.node);
+    return 0;
 }
 
 int job_make_special(struct job *job)
 {
-    int error = make_way(job);
+    int error = job_make_way(job);
     if (error < 0)
         return error;
     vfs_make(job->io->vfs, job->path, &job->attributes, job->member->target,

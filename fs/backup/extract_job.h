@@ -24,10 +24,17 @@ struct job {
 int job_begin(struct job *job, struct extraction *extraction, const struct member *member);
 void job_free(struct job *job);
 
-/* Creates the member's regular file, writes its data from `reader`, and starts the commit, whose
- * result arrives in `commit`. */
-int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit);
-int job_make_hard_link(struct job *job);
+/* Creates the member's regular file, writes its data from `reader`, and starts the commit, which
+ * calls `done`. */
+int job_start_regular_file(struct job *job, struct tar_reader *reader, vfs_done_fn *done,
+                           void *arg);
+/* Finds the directory that has the target of the member's hard link, and returns a reference to it
+ * in *ret. Without VFS_FOLLOW in `flags`, the result is cached, and -ENOTDIR may mean that the path
+ * has a symbolic link. */
+int job_find_target_parent(struct job *job, unsigned flags, struct vfs_node **ret);
+/* Empties the directory at the member's path if a deletion list names that path, so that a file can
+ * replace the directory. */
+int job_make_way(struct job *job);
 /* Creates the member's symbolic link, FIFO or device in the store. */
 int job_make_special(struct job *job);
 /* Creates the member's directory; with VFS_REPLACE, updates the attributes of one that exists. On
@@ -40,6 +47,13 @@ void job_drop_xattr(struct job *job, const char *name);
 
 /* Releases the parent directory that job_begin() caches from one archive member to the next. */
 void job_forget_parent(struct extraction *extraction);
+/* Likewise, for the directory that job_find_target_parent() caches. */
+void job_forget_target_parent(struct extraction *extraction);
+/* Returns a message if `path` cannot be restored because an ancestor is a directory that failed, or
+ * a symbolic link from the archive that is absolute or contains ".."; otherwise NULL. The failed
+ * directory would be created with default permissions, and GNU tar does not follow such links
+ * either. */
+const char *job_obstacle_above(struct extraction *extraction, const char *path);
 
 const struct vfs_xattr *member_xattr(const struct member *member, const char *name); /* or NULL */
 

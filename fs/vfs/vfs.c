@@ -20,6 +20,7 @@ struct vfs *vfs_new(const struct vfs_config *config)
     vfs->timeout_ms = config->timeout_ms;
     vfs->root = (struct vfs_node){.vfs = vfs, .id = FS_ROOT, .refs = 1};
     list_init(&vfs->nodes);
+    list_init(&vfs->links);
     vfs->fs = fs_new(&(struct fs_config){
         .face = vfs_store_face(vfs),
         .past = config->snapshot,

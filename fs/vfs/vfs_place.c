@@ -229,16 +229,32 @@ void vfs_make(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes
     vfs_call_start_restartable(call, make_start, true);
 }
 
-/* ---- vfs_link() ---- */
+/* ---- vfs_link() ----
+ *
+ * Each link changes the file record by compare-and-swap, so the calls for one file take turns. */
+
+struct link_call {
+    struct vfs_place_call place;
+    struct list link; /* in vfs->links, from its first walk on */
+};
+
+/* Returns the call whose turn it is to link `file`, or NULL. */
+static struct link_call *link_first_of(const struct vfs_node *file)
+{
+    LIST_ITEMS (struct link_call, other, &file->vfs->links, link)
+        if (other->place.made->id == file->id)
+            return other;
+    return NULL;
+}
 
 void vfs_link_entry(struct vfs_place_call *place, const char *name, fs_done_fn *done)
 {
     fs_link(place->call.vfs->fs, place->made->id, place->call.dir->id, name, done, place);
 }
 
-static void link_on_target_walked(struct vfs_call *call)
+static void link_take_turn(struct vfs_place_call *place)
 {
-    struct vfs_place_call *place = place_of(call);
+    struct vfs_call *call = &place->call;
     bool same = call->node && place->existing == VFS_REPLACE &&
                 op_equal(&vfs_inode(call->node)->seen.file, &vfs_inode(place->made)->seen.file) &&
                 (call->node->id == place->made->id ||
@@ -247,6 +263,30 @@ static void link_on_target_walked(struct vfs_call *call)
         finish_with_made(call, 0);
     else
         vfs_place(place, vfs_link_entry, finish_with_made);
+}
+
+static void link_on_target_walked(struct vfs_call *call)
+{
+    struct link_call *own = container_of(call, struct link_call, place.call);
+    if (!list_linked(&own->link))
+        list_push_back(&call->vfs->links, &own->link);
+    if (link_first_of(own->place.made) == own)
+        link_take_turn(&own->place);
+}
+
+/* Passes the turn on. After an outage the waiting calls fail too, since each would wait as long. */
+static void link_release(struct vfs_call *call)
+{
+    struct link_call *own = container_of(call, struct link_call, place.call), *next = NULL;
+    if (list_linked(&own->link)) {
+        list_remove(&own->link);
+        next = link_first_of(own->place.made);
+    }
+    vfs_place_release(call);
+    if (next != NULL && (call->result.error == -EIO || call->result.error == -ETIMEDOUT))
+        vfs_finish_like(&next->place.call, &call->result);
+    else if (next != NULL)
+        link_take_turn(&next->place);
 }
 
 static void link_walk_target(struct vfs_call *call)
@@ -274,10 +314,11 @@ void vfs_link(struct vfs *vfs, struct vfs_path from, struct vfs_path to, enum vf
               vfs_done_fn *done, void *arg)
 {
     assert(existing != VFS_OVERWRITE);
-    struct vfs_place_call *place = base_alloc(sizeof *place);
-    struct vfs_call *call = &place->call;
-    vfs_call_init(call, &place_kind, vfs, to, done, arg);
-    place->existing = existing;
+    static const struct vfs_call_kind kind = {.release = link_release};
+    struct link_call *link = base_alloc(sizeof *link);
+    struct vfs_call *call = &link->place.call;
+    vfs_call_init(call, &kind, vfs, to, done, arg);
+    link->place.existing = existing;
     call->writes = true;
     from.flags &= ~(unsigned)VFS_MAKE_PARENTS;
     vfs_stat(vfs, from, link_on_source, call);

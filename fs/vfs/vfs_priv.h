@@ -35,6 +35,7 @@ struct vfs {
     struct fs *fs;
     struct vfs_node root;
     struct list nodes;
+    struct list links; /* the calls of vfs_link() that have or await their turn; see vfs_place.c */
     struct vfs_node *changed[VFS_CHANGED_MAX]; /* a ring */
     size_t changed_next;
     uint64_t synced[VFS_SYNCED_MAX]; /* see vfs_confirm() */
