@@ -1,7 +1,8 @@
 /* Restores buckets from an archive; see bucket_restore.h.
  *
  * A key member opens an import, which its data members feed, and which any other member closes. The
- * data of a version is stored only when the next member or the intact end shows that it is whole.
+ * data of a version is queued only when the next member or the intact end shows that it is whole.
+ * Closed keys wait in a batch, which then goes through each step of the import together.
  */
 #include "backup/bucket_restore.h"
 
@@ -21,6 +22,16 @@ struct known {
     bool has_rules; /* in the last archive */
 };
 
+enum { BATCH_KEYS_MAX = 128, BATCH_VERSIONS_MAX = 4096 };
+
+struct restored_key {
+    struct bucket_member member;
+    struct key_import import;
+    bool *is_supplied; /* for each version: the archive has had its data */
+    size_t unseen;     /* the data of the versions from here on has passed */
+    bool has_file;     /* the visible file is a copy of a version, and was restored */
+};
+
 struct bucket_restore {
     struct extraction *extraction;
     bool activates_rules;
@@ -34,9 +45,10 @@ struct bucket_restore {
     char *store_path;
     struct import import; /* its node is NULL if the directory is missing */
 
-    struct bucket_member current; /* a key; its `path` is NULL if there is none */
-    struct key_import key;
-    size_t unseen; /* the data of the versions from here on has passed */
+    /* Different keys of the open bucket. */
+    struct restored_key *current; /* to which data members belong, or NULL */
+    struct restored_key *batch[BATCH_KEYS_MAX];
+    size_t batch_count, batch_versions;
 
     struct bucket_backlog removals, ties; /* wait for the end of the archive */
 };
@@ -81,8 +93,11 @@ bool bucket_member_read(struct tar_reader *reader, const struct member *member,
 
 /* ---- the open bucket ---- */
 
+static void finish_keys(struct bucket_restore *restore);
+
 static void close_bucket(struct bucket_restore *restore)
 {
+    finish_keys(restore);
     vfs_node_unref(restore->import.bucket.node);
     bucket_close(&restore->import.bucket);
     free(restore->path);
@@ -164,6 +179,7 @@ static void restore_settings(struct bucket_restore *restore, const struct bucket
 {
     struct bucket *bucket = &restore->import.bucket;
     struct bucket_settings own = {0};
+    finish_keys(restore);
     if (open_bucket(restore, member->path) < 0 || bucket_read_settings(bucket, &own) < 0) {
         import_fail(&restore->import, NULL, NULL, bucket->call.why);
         return;
@@ -179,16 +195,12 @@ static void restore_settings(struct bucket_restore *restore, const struct bucket
 
 /* ---- keys ---- */
 
-/* Reports a failure for each needed version, from index `at` on, whose data the archive lacks. */
-static void pass_over(struct bucket_restore *restore, size_t at)
+static void send_queues(struct restored_key *const *keys, size_t count)
 {
-    const struct saved_key *saved = &restore->current.saved;
-    for (; restore->unseen > at; restore->unseen--)
-        if (saved->versions[restore->unseen - 1].data == SAVED_FOLLOWS &&
-            key_import_needs(&restore->key, restore->unseen - 1))
-            import_fail(&restore->import, saved->key,
-                        &saved->versions[restore->unseen - 1].version.id,
-                        "not restored: the archive lacks its data");
+    for (size_t i = 0; i < count; i++)
+        key_import_send(&keys[i]->import);
+    for (size_t i = 0; i < count; i++)
+        key_import_wait(&keys[i]->import);
 }
 
 static bool is_in_file(const struct saved_key *saved)
@@ -196,27 +208,98 @@ static bool is_in_file(const struct saved_key *saved)
     return saved->count > 0 && saved->versions[0].data == SAVED_IN_FILE;
 }
 
-static void close_key(struct bucket_restore *restore)
+/* Reports each needed version whose data the archive lacks, and opens the visible file if that has
+ * the newest one. */
+static void find_data(struct bucket_restore *restore, struct restored_key *key)
 {
-    const struct saved_key *saved = &restore->current.saved;
-    if (restore->current.path == NULL)
-        return;
-    key_import_store(&restore->key);
-    pass_over(restore, 0);
-    char *path = path_join(restore->current.path, saved->key);
-    bool has_file = saved_key_current(saved) < saved->count &&
-                    !extraction_has_failed(restore->extraction, path);
-    free(path);
-    if (is_in_file(saved) && key_import_needs(&restore->key, 0) &&
-        !(has_file && key_import_from_file(&restore->key)))
+    const struct saved_key *saved = &key->member.saved;
+    for (size_t i = saved->count; i-- > 0;)
+        if (saved->versions[i].data == SAVED_FOLLOWS && !key->is_supplied[i] &&
+            key_import_needs(&key->import, i))
+            import_fail(&restore->import, saved->key, &saved->versions[i].version.id,
+                        "not restored: the archive lacks its data");
+    if (is_in_file(saved) && key->has_file)
+        key_import_open_file(&key->import);
+}
+
+static void queue_rest(struct bucket_restore *restore, struct restored_key *key)
+{
+    const struct saved_key *saved = &key->member.saved;
+    if (is_in_file(saved) && !key_import_from_file(&key->import) &&
+        key_import_needs(&key->import, 0))
         import_fail(&restore->import, saved->key, &saved->versions[0].version.id,
                     "not restored, because its file was not, or has been changed since");
-    key_import_complete(&restore->key);
-    bool waits = has_file && !key_import_tie(&restore->key);
-    key_import_end(&restore->key);
-    if (waits) /* the archive may remove the newer versions */
-        bucket_backlog_add(&restore->ties, &restore->current);
-    bucket_member_free(&restore->current);
+    key_import_queue_markers(&key->import);
+}
+
+/* Takes closed keys through the remaining steps of their import, and frees them. */
+static void finish_together(struct bucket_restore *restore, struct restored_key *const *keys,
+                            size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        find_data(restore, keys[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (import_queue_is_full(&restore->import))
+            send_queues(keys, count);
+        queue_rest(restore, keys[i]);
+    }
+    send_queues(keys, count);
+    for (size_t i = 0; i < count; i++) {
+        key_import_complete(&keys[i]->import);
+        if (keys[i]->has_file && !key_import_tie(&keys[i]->import))
+            bucket_backlog_add(&restore->ties, &keys[i]->member); /* newer versions may go yet */
+    }
+    for (size_t i = 0; i < count; i++) {
+        key_import_end(&keys[i]->import);
+        bucket_member_free(&keys[i]->member);
+        free(keys[i]->is_supplied);
+        free(keys[i]);
+    }
+}
+
+static void finish_batch(struct bucket_restore *restore)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < restore->batch_count; i++)
+        if (key_import_is_long(&restore->batch[i]->import))
+            finish_together(restore, &restore->batch[i], 1);
+        else
+            restore->batch[count++] = restore->batch[i];
+    finish_together(restore, restore->batch, count);
+    restore->batch_count = restore->batch_versions = 0;
+}
+
+static void close_key(struct bucket_restore *restore)
+{
+    struct restored_key *key = restore->current;
+    if (key == NULL)
+        return;
+    const struct saved_key *saved = &key->member.saved;
+    char *path = path_join(key->member.path, saved->key);
+    key_import_queue(&key->import);
+    key->has_file = saved_key_current(saved) < saved->count &&
+                    !extraction_has_failed(restore->extraction, path);
+    free(path);
+    restore->current = NULL;
+    restore->batch[restore->batch_count++] = key;
+    restore->batch_versions += saved->count + key->import.own.count;
+    if (restore->batch_count == BATCH_KEYS_MAX || restore->batch_versions >= BATCH_VERSIONS_MAX ||
+        import_queue_is_full(&restore->import))
+        finish_batch(restore);
+}
+
+static void finish_keys(struct bucket_restore *restore)
+{
+    close_key(restore);
+    finish_batch(restore);
+}
+
+static bool batch_has(const struct bucket_restore *restore, const char *name)
+{
+    for (size_t i = 0; i < restore->batch_count; i++)
+        if (strcmp(restore->batch[i]->member.saved.key, name) == 0)
+            return true;
+    return false;
 }
 
 static void open_key(struct bucket_restore *restore, struct bucket_member *member)
@@ -228,43 +311,58 @@ static void open_key(struct bucket_restore *restore, struct bucket_member *membe
     struct known known = {.authority = IMPORT_ADDS};
     if (!path_map_has(&restore->known, member->path)) /* with --only */
         path_map_put(&restore->known, slice_str(member->path), BYTES_OF(known));
-    restore->current = *member;
+    if (batch_has(restore, member->saved.key))
+        finish_batch(restore);
+    struct restored_key *key = restore->current = base_alloc(sizeof *key);
+    key->member = *member;
     *member = (struct bucket_member){0};
-    restore->unseen = restore->current.saved.count;
-    if (!key_import_begin(&restore->key, &restore->import, &restore->current.saved))
-        bucket_member_free(&restore->current);
+    key->unseen = key->member.saved.count;
+    key->is_supplied = base_alloc((key->unseen + 1) * sizeof *key->is_supplied);
+    key_import_begin(&key->import, &restore->import, &key->member.saved);
 }
 
 static void discard_data(struct bucket_restore *restore)
 {
-    if (restore->current.path == NULL || restore->key.file == NULL)
+    struct restored_key *key = restore->current;
+    if (key == NULL || key->import.file == NULL)
         return;
-    key_import_discard(&restore->key);
-    restore->unseen++; /* so that it counts as lacking */
+    key_import_discard(&key->import);
+    key->is_supplied[key->unseen++] = false;
 }
 
 /* Stages the data of version `id` from `reader`. An archive has a key's oldest version first. */
 static void stage_data(struct bucket_restore *restore, struct tar_reader *reader,
                        const struct version_id *id)
 {
-    const struct saved_key *saved = &restore->current.saved;
-    size_t at = restore->current.path ? restore->unseen : 0;
+    struct restored_key *key = restore->current;
+    size_t at = key != NULL ? key->unseen : 0;
     struct slice data;
     uint64_t offset;
-    while (at > 0 && !version_id_equal(&saved->versions[at - 1].version.id, id))
+    while (at > 0 && !version_id_equal(&key->member.saved.versions[at - 1].version.id, id))
         at--;
     if (at == 0) /* its key has failed, or is not selected */
         return;
-    key_import_store(&restore->key);
-    pass_over(restore, at);
-    restore->unseen = --at;
-    if (!key_import_needs(&restore->key, at))
+    key_import_queue(&key->import);
+    if (import_queue_is_full(&restore->import)) {
+        send_queues(&key, 1);
+        finish_batch(restore);
+    }
+    key->unseen = --at;
+    key->is_supplied[at] = true;
+    if (!key_import_may_need(&key->import, at))
         return;
-    key_import_stage(&restore->key, at);
-    while (restore->key.file && tar_reader_data(reader, &offset, &data))
-        key_import_write(&restore->key, offset, data);
+    key_import_stage(&key->import, at);
+    while (key->import.file && tar_reader_data(reader, &offset, &data))
+        key_import_write(&key->import, offset, data);
     if (tar_reader_is_broken(reader))
         discard_data(restore);
+}
+
+void bucket_restore_end_key(struct bucket_restore *restore)
+{
+    settle(restore);
+    close_key(restore);
+    settle(restore);
 }
 
 void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
@@ -358,7 +456,7 @@ static void move_aside(struct bucket_restore *restore, const char *path)
 
 void bucket_restore_make_way(struct bucket_restore *restore, const char *path)
 {
-    close_key(restore);
+    finish_keys(restore);
     if (!remove_within(restore, path) && restore->outcome.failures == 0)
         move_aside(restore, path);
     close_bucket(restore);
@@ -367,11 +465,12 @@ void bucket_restore_make_way(struct bucket_restore *restore, const char *path)
 
 static void tie_late(struct bucket_restore *restore, const struct bucket_member *member)
 {
-    if (!bucket_restore_has_bucket(restore, member->path) ||
-        !key_import_begin(&restore->key, &restore->import, &member->saved))
+    struct key_import key;
+    if (!bucket_restore_has_bucket(restore, member->path))
         return;
-    key_import_tie(&restore->key);
-    key_import_end(&restore->key);
+    key_import_begin(&key, &restore->import, &member->saved);
+    key_import_tie(&key);
+    key_import_end(&key);
 }
 
 void bucket_restore_end_archive(struct bucket_restore *restore, bool complete)
@@ -380,7 +479,7 @@ void bucket_restore_end_archive(struct bucket_restore *restore, bool complete)
     settle(restore);
     if (!complete)
         discard_data(restore);
-    close_key(restore);
+    finish_keys(restore);
     settle(restore);
     if (complete && restore->extraction->failures == 0) {
         remove_within(restore, "");

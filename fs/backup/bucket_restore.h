@@ -27,12 +27,14 @@ void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *re
 /* Restores an already decoded bucket member, and takes ownership. `reader` supplies the data. */
 void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
                             struct bucket_member *member);
+/* Notes that no further data member belongs to the last key. */
+void bucket_restore_end_key(struct bucket_restore *restore);
 /* Returns true if `path` in the restore's target is an S3 bucket with stored settings. */
 bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path);
 /* Prepares for a file to replace the directory `path`: deletes now the object versions that the
  * archive removes at and below it. If locked versions remain, renames the directory. */
 void bucket_restore_make_way(struct bucket_restore *restore, const char *path);
-/* Finishes importing the archive's last key. If the archive was `complete` and nothing failed,
+/* Finishes importing the archive's keys. If the archive was `complete` and nothing failed,
  * deletes the object versions that it lists as removed. */
 void bucket_restore_end_archive(struct bucket_restore *restore, bool complete);
 /* Ends a restore: activates or reports lifecycle rules, prints the changes that object locks have

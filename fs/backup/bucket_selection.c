@@ -166,7 +166,7 @@ static void replay_member(struct replay *replay, struct tar_reader *reader,
     bool is_valid = bucket_member_read(reader, member, &read);
     bool belongs_to_key = read.kind == BUCKET_MEMBER_DATA || read.kind == BUCKET_MEMBER_VOID;
     if (!is_valid || !belongs_to_key)
-        bucket_restore_end_archive(restore, true); /* no later data belongs to the open key */
+        bucket_restore_end_key(restore);
     if (!is_valid) {
         report_path(member->path, "not restored: it is malformed, or a newer toystore wrote it");
         replay->extraction->failures++;

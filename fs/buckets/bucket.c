@@ -40,6 +40,15 @@ int bucket_wait(struct bucket *bucket)
     return error;
 }
 
+int bucket_wait_for(struct bucket *bucket, struct reply *reply)
+{
+    if (store_io_wait(bucket->io, reply) == 0)
+        store_io_note_progress(bucket->io);
+    *bucket_next_call(bucket) = *reply;
+    *reply = (struct reply){0};
+    return bucket->call.error;
+}
+
 char *bucket_message(const struct bucket *bucket, const char *key, const struct version_id *id,
                      const char *text)
 {
@@ -207,10 +216,12 @@ static const char *copy_text(struct arena *arena, const char *text)
 }
 
 static int read_attributes(struct bucket *bucket, struct saved_key *saved,
-                           struct saved_version *version)
+                           struct saved_version *version, struct reply *inspected)
 {
     const struct reply *found = &bucket->call;
-    int error = open_version(bucket, saved->key, version, VERSIONS_INSPECT);
+    int error = bucket_wait_for(bucket, inspected);
+    if (error == -ENOENT)
+        error = open_version(bucket, saved->key, version, VERSIONS_INSPECT);
     if (bucket_call_found_loss(bucket)) {
         version->data = SAVED_UNREADABLE;
         bucket_next_call(bucket);
@@ -254,27 +265,80 @@ static int read_shown(struct bucket *bucket, const struct version_history *histo
     return 0;
 }
 
-int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,
-                    struct toystore_op *ret_file)
+/* Requests the attributes of the versions from index `first` on, as far as there are replies. */
+static void read_ahead(struct key_read *read, size_t first)
 {
-    struct version_history history = {0};
+    for (; read->started < min_size(first + KEY_READ_AHEAD, read->history.count); read->started++) {
+        const struct object_version *version = &read->history.versions[read->started];
+        if (!version->is_marker)
+            versions_open_stored(read->bucket->node, read->key, version, VERSIONS_INSPECT,
+                                 reply_store, &read->attributes[read->started % KEY_READ_AHEAD]);
+    }
+}
+
+static void read_on_list(void *arg, const struct vfs_result *result)
+{
+    struct key_read *read = arg;
+    reply_store(&read->list, result);
+    if (result->error == 0)
+        read_ahead(read, 0);
+}
+
+void key_read_start(struct key_read *ret, struct bucket *bucket, const char *key)
+{
+    *ret = (struct key_read){.bucket = bucket, .key = key};
+    versions_read_stored_short(bucket->node, key, &ret->history, read_on_list, ret);
+}
+
+bool key_read_is_long(struct key_read *read)
+{
+    uint64_t began_ms = store_io_now_ms(read->bucket->io);
+    if (store_io_run(read->bucket->io, &read->list.done))
+        store_io_note_reply(read->bucket->io, &read->list, began_ms);
+    return read->list.error == -EFBIG;
+}
+
+int key_read_finish(struct key_read *read, struct saved_key *ret, struct toystore_op *ret_file)
+{
+    struct bucket *bucket = read->bucket;
+    struct version_history *history = &read->history;
     *ret = (struct saved_key){0};
-    ret->key = copy_text(&ret->arena, key);
-    versions_read_stored(bucket->node, key, &history, reply_store, bucket_next_call(bucket));
-    int error = bucket_wait(bucket);
-    ret->versions = arena_alloc(&ret->arena, (history.count + 1) * sizeof *ret->versions);
-    for (size_t i = 0; error == 0 && i < history.count; i++) {
+    ret->key = copy_text(&ret->arena, read->key);
+    int error = bucket_wait_for(bucket, &read->list);
+    if (error == -EFBIG) {
+        versions_read_stored(bucket->node, read->key, history, read_on_list, read);
+        error = bucket_wait_for(bucket, &read->list);
+    }
+    ret->versions = arena_alloc(&ret->arena, (history->count + 1) * sizeof *ret->versions);
+    size_t i = 0;
+    for (; error == 0 && i < history->count; i++) {
         struct saved_version *version = &ret->versions[ret->count];
-        *version = (struct saved_version){.version = history.versions[i]};
-        version->version.place = copy_text(&ret->arena, history.versions[i].place);
-        error = version->version.is_marker ? 0 : read_attributes(bucket, ret, version);
+        struct reply *inspected = &read->attributes[i % KEY_READ_AHEAD];
+        *version = (struct saved_version){.version = history->versions[i]};
+        version->version.place = copy_text(&ret->arena, history->versions[i].place);
+        read_ahead(read, i);
+        error = version->version.is_marker ? 0 : read_attributes(bucket, ret, version, inspected);
         ret->count += error == 0;
         error = error == -ENOENT ? 0 : error; /* deleted just now */
     }
-    if (error == 0)
-        error = read_shown(bucket, &history, ret);
-    if (ret_file)
-        *ret_file = history.file_version;
-    version_history_free(&history);
+    for (; i < read->started; i++) {
+        if (!history->versions[i].is_marker)
+            store_io_run(bucket->io, &read->attributes[i % KEY_READ_AHEAD].done);
+        reply_clear(&read->attributes[i % KEY_READ_AHEAD]);
+    }
+    if (error == 0 && ret_file != NULL)
+        error = read_shown(bucket, history, ret);
+    if (ret_file != NULL)
+        *ret_file = history->file_version;
+    version_history_free(history);
     return error;
+}
+
+int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,
+                    struct toystore_op *ret_file)
+{
+    struct key_read read;
+    struct toystore_op file;
+    key_read_start(&read, bucket, key);
+    return key_read_finish(&read, ret, ret_file != NULL ? ret_file : &file);
 }

@@ -23,6 +23,8 @@ struct bucket {
 void bucket_close(struct bucket *bucket);
 struct reply *bucket_next_call(struct bucket *bucket);
 int bucket_wait(struct bucket *bucket);
+/* Like bucket_wait() for another call. Moves its reply to bucket->call, and leaves it zeroed. */
+int bucket_wait_for(struct bucket *bucket, struct reply *reply);
 /* Returns "BUCKET/KEY: version ID: TEXT", which the caller frees. `key` and `id` may be NULL. */
 char *bucket_message(const struct bucket *bucket, const char *key, const struct version_id *id,
                      const char *text);
@@ -52,6 +54,27 @@ int bucket_next_key(struct bucket *bucket, char **ret_key);
  * of the file at the key's path. The caller frees *ret whatever the result. */
 int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,
                     struct toystore_op *ret_file);
+
+enum { KEY_READ_AHEAD = 8 };
+
+/* bucket_read_key() in two halves, so that the requests for many keys overlap. Private. */
+struct key_read {
+    struct bucket *bucket;
+    const char *key;
+    struct version_history history;
+    struct reply list;
+    struct reply attributes[KEY_READ_AHEAD]; /* of the versions, in turn */
+    size_t started;                          /* versions whose attributes were requested */
+};
+
+/* Starts to read `key`. It must last, and *ret must stay in place, until key_read_finish(). */
+void key_read_start(struct key_read *ret, struct bucket *bucket, const char *key);
+/* Returns true if the key has so many versions that only key_read_finish() will read them. */
+bool key_read_is_long(struct key_read *read);
+/* Waits for the rest, and gives the results of bucket_read_key(). Without `ret_file`, *ret does not
+ * say of which version the visible file is a copy. */
+int key_read_finish(struct key_read *read, struct saved_key *ret, struct toystore_op *ret_file);
+
 /* Opens the data of a version, and leaves the file in bucket->call. -ENOENT: it has been deleted.
  */
 int bucket_open_version(struct bucket *bucket, const char *key,

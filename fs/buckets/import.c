@@ -4,7 +4,15 @@
 #include "vfs/trusted_clock.h"
 #include "vfs/vfs_snapshots.h"
 
-enum { NS_PER_S = 1000000000, TIE_ATTEMPTS_MAX = 5 };
+#include <stdlib.h>
+
+enum {
+    NS_PER_S = 1000000000,
+    TIE_ATTEMPTS_MAX = 5,
+    /* Each send rewrites the key's list, and another writer waits only 3 s for its end. */
+    QUEUED_VERSIONS_MAX = 1024,
+    QUEUED_BYTES_MAX = 16 << 20
+};
 
 static struct slice id_bytes(const struct version_id *id)
 {
@@ -15,6 +23,7 @@ void import_fail(struct import *import, const char *key, const struct version_id
                  const char *text)
 {
     import->outcome->failures++;
+    import->outcome->has_outage |= reply_is_outage(&import->bucket.call);
     bucket_report(&import->bucket, key, id, text);
 }
 
@@ -114,29 +123,37 @@ static int verify_own(struct key_import *key)
     return error == -ENOENT ? 0 : error;
 }
 
-bool key_import_begin(struct key_import *ret, struct import *import, const struct saved_key *wanted)
+void key_import_begin(struct key_import *ret, struct import *import, const struct saved_key *wanted)
 {
-    *ret = (struct key_import){.import = import, .wanted = wanted};
-    if (!bucket_is_marked(import->bucket.node)) {
+    *ret = (struct key_import){.import = import, .wanted = wanted, .state = KEY_READING};
+    if (bucket_is_marked(import->bucket.node)) {
+        key_read_start(&ret->read, &import->bucket, wanted->key);
+    } else {
         import_fail(import, wanted->key, NULL, "its versions need a bucket with versioning");
-        return false;
+        ret->state = KEY_UNREADABLE;
     }
-    int error = bucket_read_key(&import->bucket, wanted->key, &ret->own, NULL);
-    saved_key_index(&ret->own, &ret->own_by_id);
-    if (error == 0 && ret->own.count > 0)
-        error = read_clock(import);
-    if (error == 0 && verify_own(ret) == 0)
-        return true;
-    import_fail(import, wanted->key, NULL, import->bucket.call.why);
-    key_import_end(ret);
-    return false;
 }
 
-void key_import_end(struct key_import *key)
+bool key_import_is_long(struct key_import *key)
 {
-    key_import_discard(key);
-    map_free(&key->own_by_id);
-    saved_key_free(&key->own);
+    return key->state == KEY_READING && key_read_is_long(&key->read);
+}
+
+bool key_import_read(struct key_import *key)
+{
+    struct import *import = key->import;
+    if (key->state != KEY_READING)
+        return key->state == KEY_READ;
+    int error = key_read_finish(&key->read, &key->own, NULL);
+    saved_key_index(&key->own, &key->own_by_id);
+    if (error == 0 && key->own.count > 0)
+        error = read_clock(import);
+    if (error == 0)
+        error = verify_own(key);
+    if (error < 0)
+        import_fail(import, key->wanted->key, NULL, import->bucket.call.why);
+    key->state = error < 0 ? KEY_UNREADABLE : KEY_READ;
+    return error == 0;
 }
 
 /* Returns the bucket's version with the ID of wanted->versions[at], or NULL. After an import, that
@@ -161,22 +178,48 @@ static bool is_locked_out(const struct key_import *key, size_t at)
            version_lock_holds(&own->version.lock, key->import->now_ns, false);
 }
 
-bool key_import_needs(const struct key_import *key, size_t at)
+static bool has_data(const struct saved_version *wanted)
 {
-    const struct saved_version *wanted = &key->wanted->versions[at];
-    return !wanted->version.is_marker && wanted->data != SAVED_UNREADABLE &&
-           !has_version(key, at) && !is_locked_out(key, at);
+    return !wanted->version.is_marker && wanted->data != SAVED_UNREADABLE;
 }
 
-/* Stores wanted->versions[at] with its staged data, replacing any other version with its ID. If the
- * same version exists but has lost its data, repairs only the data, even under a lock. */
-static void add_version(struct key_import *key, size_t at)
+bool key_import_needs(struct key_import *key, size_t at)
+{
+    return has_data(&key->wanted->versions[at]) && key_import_read(key) && !has_version(key, at) &&
+           !is_locked_out(key, at);
+}
+
+bool key_import_may_need(struct key_import *key, size_t at)
+{
+    const struct saved_version *wanted = &key->wanted->versions[at];
+    return key->state == KEY_READING && wanted->version.size <= VFS_SMALL_MAX
+               ? has_data(wanted)
+               : key_import_needs(key, at);
+}
+
+static struct vfs_attributes attributes_of(const struct saved_version *wanted)
+{
+    int64_t seconds = wanted->mtime_ns / NS_PER_S - (wanted->mtime_ns % NS_PER_S < 0);
+    return (struct vfs_attributes){
+        .set = VFS_SET_EXACTLY,
+        .attr = {.st_mode = S_IFREG | wanted->mode,
+                 .st_uid = wanted->uid,
+                 .st_gid = wanted->gid,
+                 .st_mtim = {seconds, (wanted->mtime_ns % NS_PER_S + NS_PER_S) % NS_PER_S}},
+        .xattrs = wanted->xattrs,
+        .xattr_count = wanted->xattr_count};
+}
+
+/* Stores wanted->versions[at], with the data in *file, in place of the bucket's version with its
+ * ID. If that is the same version and has lost its data, repairs only the data, even under a lock.
+ */
+static void replace_version(struct key_import *key, size_t at, struct vfs_file **file)
 {
     struct saved_version *wanted = &key->wanted->versions[at];
     struct saved_version *own = own_of(key, at);
     const char *name = key->wanted->key;
-    bool heals = own && own->data == SAVED_UNREADABLE && saved_version_is(own, wanted);
-    if (own && !heals) {
+    bool heals = own->data == SAVED_UNREADABLE && saved_version_is(own, wanted);
+    if (!heals) {
         int error = change_key(key->import, name,
                                (struct versions_change){.action = VERSIONS_DELETE,
                                                         .version.id = own->version.id,
@@ -187,16 +230,8 @@ static void add_version(struct key_import *key, size_t at)
     }
     struct versions_change change = {.action = VERSIONS_IMPORT, .version = wanted->version};
     if (!wanted->version.is_marker) {
-        int64_t seconds = wanted->mtime_ns / NS_PER_S - (wanted->mtime_ns % NS_PER_S < 0);
-        change.file = &key->file;
-        change.placement.attributes = (struct vfs_attributes){
-            .set = VFS_SET_EXACTLY,
-            .attr = {.st_mode = S_IFREG | wanted->mode,
-                     .st_uid = wanted->uid,
-                     .st_gid = wanted->gid,
-                     .st_mtim = {seconds, (wanted->mtime_ns % NS_PER_S + NS_PER_S) % NS_PER_S}},
-            .xattrs = wanted->xattrs,
-            .xattr_count = wanted->xattr_count};
+        change.file = file;
+        change.placement.attributes = attributes_of(wanted);
     }
     if (heals)
         change.if_identity = own->version.identity;
@@ -214,17 +249,22 @@ static void add_version(struct key_import *key, size_t at)
 
 /* ---- data ---- */
 
-void key_import_discard(struct key_import *key)
+static void close_file(const struct key_import *key, struct vfs_file **file)
 {
     if (!store_io_is_stuck(key->import->bucket.io))
-        vfs_close(key->file);
-    key->file = NULL;
+        vfs_close(*file);
+    *file = NULL;
+}
+
+void key_import_discard(struct key_import *key)
+{
+    close_file(key, &key->file);
 }
 
 void key_import_stage(struct key_import *key, size_t at)
 {
     struct bucket *bucket = &key->import->bucket;
-    assert(key->file == NULL && key_import_needs(key, at));
+    assert(key->file == NULL && has_data(&key->wanted->versions[at]));
     key->file = vfs_stage(vfs_of(bucket->node));
     key->staged = at;
     key->staged_size = 0;
@@ -255,38 +295,138 @@ void key_import_write(struct key_import *key, uint64_t offset, struct slice data
     key->staged_size = max_u64(key->staged_size, offset + data.size);
 }
 
-void key_import_store(struct key_import *key)
+/* ---- the queue ---- */
+
+static void enqueue(struct key_import *key, size_t at, struct vfs_file *file)
+{
+    const struct saved_version *wanted = &key->wanted->versions[at];
+    ARRAY_RESERVE(key->queue, key->queue_count, key->queue_capacity, 4);
+    key->queued_at = base_realloc(key->queued_at, key->queue_capacity * sizeof *key->queued_at);
+    key->queued_at[key->queue_count] = at;
+    struct version_import *queued = &key->queue[key->queue_count++];
+    *queued = (struct version_import){
+        .version = wanted->version, .file = file, .attributes = attributes_of(wanted)};
+    queued->version.identity = (struct toystore_op){0};
+    key->import->queued_count++;
+    key->import->queued_bytes += file != NULL ? wanted->version.size : 0;
+}
+
+/* Frees the queue's item `i`, which its caller then drops. */
+static void dequeue(struct key_import *key, size_t i)
+{
+    const struct object_version *version = &key->wanted->versions[key->queued_at[i]].version;
+    close_file(key, &key->queue[i].file);
+    reply_clear(&key->queue[i].failure);
+    key->import->queued_count--;
+    key->import->queued_bytes -= version->is_marker ? 0 : version->size;
+}
+
+void key_import_queue(struct key_import *key)
 {
     uint64_t size = key->file ? key->wanted->versions[key->staged].version.size : 0;
     if (key->file && key->staged_size < size) /* it ends with a hole */
         key_import_write(key, size - 1, slice_of("", 1));
     if (key->file)
-        add_version(key, key->staged);
-    key_import_discard(key);
+        enqueue(key, key->staged, key->file);
+    key->file = NULL;
 }
 
-/* Calls `look` on the file at the key's path. Returns true if it has the size and mtime of the
- * source's file; any write would have changed the mtime. */
-static bool find_shown_file(struct key_import *key,
-                            void (*look)(struct vfs *, struct vfs_path, vfs_done_fn *, void *))
+void key_import_queue_markers(struct key_import *key)
+{
+    for (size_t i = key->wanted->count; i-- > 0 && key_import_read(key);) {
+        const struct saved_version *wanted = &key->wanted->versions[i], *own = own_of(key, i);
+        if (wanted->version.is_marker && wanted->data != SAVED_UNREADABLE &&
+            !(own && saved_version_is(own, wanted)) && !is_locked_out(key, i))
+            enqueue(key, i, NULL);
+    }
+}
+
+bool import_queue_is_full(const struct import *import)
+{
+    return import->queued_count >= QUEUED_VERSIONS_MAX || import->queued_bytes >= QUEUED_BYTES_MAX;
+}
+
+void key_import_send(struct key_import *key)
 {
     struct bucket *bucket = &key->import->bucket;
-    const struct saved_key *wanted = key->wanted;
+    size_t kept = 0;
+    assert(key->call != CALL_SEND && key->call != CALL_TIE);
+    for (size_t i = 0; i < key->queue_count; i++) {
+        size_t at = key->queued_at[i];
+        bool is_needed = (key->queue[i].version.is_marker || key_import_needs(key, at)) &&
+                         !store_io_failed(bucket->io);
+        if (is_needed && own_of(key, at) == NULL) {
+            key->queue[kept] = key->queue[i];
+            key->queued_at[kept++] = at;
+            continue;
+        }
+        if (is_needed)
+            replace_version(key, at, &key->queue[i].file);
+        dequeue(key, i);
+    }
+    key->queue_count = kept;
+    if (kept == 0)
+        return;
+    key->call = CALL_SEND;
+    versions_change(bucket->node, key->wanted->key,
+                    &(struct versions_change){.action = VERSIONS_IMPORT_MANY,
+                                              .imports = key->queue,
+                                              .import_count = kept},
+                    NULL, reply_store, &key->reply);
+}
+
+void key_import_wait(struct key_import *key)
+{
+    struct bucket *bucket = &key->import->bucket;
+    if (key->call != CALL_SEND)
+        return;
+    key->call = CALL_NONE;
+    bool has_succeeded = bucket_wait_for(bucket, &key->reply) == 0;
+    for (size_t i = 0; i < key->queue_count; i++) {
+        struct saved_version *wanted = &key->wanted->versions[key->queued_at[i]];
+        struct reply *failure = &key->queue[i].failure;
+        if (!has_succeeded || (failure->error < 0 && bucket_wait_for(bucket, failure) < 0))
+            import_fail(key->import, key->wanted->key, &wanted->version.id, bucket->call.why);
+        else
+            map_put(&key->own_by_id, id_bytes(&wanted->version.id), wanted);
+        dequeue(key, i);
+    }
+    key->queue_count = 0;
+}
+
+/* ---- the visible file ---- */
+
+/* Returns true if a file with `attr` has the size and mtime of the source's visible file; any write
+ * would have changed the mtime. */
+static bool is_shown_file(const struct saved_key *wanted, const struct stat *attr)
+{
     const struct saved_version *current = &wanted->versions[saved_key_current(wanted)];
-    const struct stat *attr = &bucket->call.attr;
-    look(vfs_of(bucket->node), (struct vfs_path){.at = bucket->node, .text = wanted->key},
-         reply_store, bucket_next_call(bucket));
-    return bucket_wait(bucket) == 0 && S_ISREG(attr->st_mode) &&
-           (uint64_t)attr->st_size == current->version.size &&
+    return S_ISREG(attr->st_mode) && (uint64_t)attr->st_size == current->version.size &&
            saved_time_ns(attr->st_mtim) ==
                (wanted->is_shown ? wanted->shown_mtime_ns : current->mtime_ns);
+}
+
+static struct vfs_path visible_path(const struct key_import *key)
+{
+    return (struct vfs_path){.at = key->import->bucket.node, .text = key->wanted->key};
+}
+
+void key_import_open_file(struct key_import *key)
+{
+    if (!key->wanted->is_shown || !key_import_needs(key, 0))
+        return;
+    key->is_opening = true;
+    vfs_open(vfs_of(key->import->bucket.node), visible_path(key), reply_store, &key->opened);
 }
 
 bool key_import_from_file(struct key_import *key)
 {
     struct bucket *bucket = &key->import->bucket;
-    assert(key->wanted->is_shown);
-    bool is_found = find_shown_file(key, vfs_open);
+    if (!key->is_opening)
+        return false;
+    key->is_opening = false;
+    bool is_found = bucket_wait_for(bucket, &key->opened) == 0 &&
+                    is_shown_file(key->wanted, &bucket->call.attr);
     struct vfs_file *from = bucket->call.file;
     uint64_t size = key->wanted->versions[0].version.size;
     if (is_found)
@@ -297,9 +437,8 @@ bool key_import_from_file(struct key_import *key)
             fail_staged(key, bucket->call.why ? bucket->call.why : "its file has become shorter");
         key->staged_size = at + bucket->call.size;
     }
-    if (!store_io_is_stuck(bucket->io))
-        vfs_close(from);
-    key_import_store(key);
+    close_file(key, &from);
+    key_import_queue(key);
     return is_found;
 }
 
@@ -362,16 +501,13 @@ void key_import_complete(struct key_import *key)
 {
     const struct saved_key *wanted = key->wanted;
     struct bucket *bucket = &key->import->bucket;
-    for (size_t i = wanted->count; i-- > 0 && !store_io_failed(bucket->io);) {
+    for (size_t i = wanted->count;
+         i-- > 0 && key_import_read(key) && !store_io_failed(bucket->io);) {
         const struct saved_version *own = own_of(key, i);
         if (own && saved_version_is(own, &wanted->versions[i]))
             update_version(key, own, &wanted->versions[i]);
-        else if (wanted->versions[i].data == SAVED_UNREADABLE)
-            continue;
-        else if (own && is_locked_out(key, i))
+        else if (own && wanted->versions[i].data != SAVED_UNREADABLE && is_locked_out(key, i))
             set_refused(key->import, REFUSAL_REPLACEMENT, wanted->key, &own->version.id, true);
-        else if (wanted->versions[i].version.is_marker)
-            add_version(key, i);
     }
 }
 
@@ -381,34 +517,73 @@ void key_import_remove(struct key_import *key, size_t at)
     own->is_stored = !import_remove_version(key->import, key->own.key, own);
 }
 
+/* ---- the end of a key ---- */
+
+static const struct version_id *current_id(const struct key_import *key)
+{
+    return &key->wanted->versions[saved_key_current(key->wanted)].version.id;
+}
+
+/* A file with several names may be several keys. Their ties would overwrite each other's stamps
+ * (vfs/versions/stamps.c), so they are left to key_import_end(). */
+static void tie_on_found(void *arg, const struct vfs_result *found)
+{
+    struct key_import *key = arg;
+    if (found->error < 0 && found->error != -ENOENT && found->error != -ENOTDIR)
+        reply_store(&key->reply, found);
+    else if (found->error < 0 || !is_shown_file(key->wanted, &found->attr))
+        reply_store(&key->reply, &(struct vfs_result){0});
+    else if (found->attr.st_nlink > 1 && !key->ties_alone)
+        reply_store(&key->reply, &(struct vfs_result){.error = -ECANCELED, .why = ""});
+    else
+        versions_tie(key->import->bucket.node, key->wanted->key, current_id(key), found->version,
+                     reply_store, &key->reply);
+}
+
+static void tie_start(struct key_import *key)
+{
+    key->call = CALL_TIE;
+    vfs_stat(vfs_of(key->import->bucket.node), visible_path(key), tie_on_found, key);
+}
+
 bool key_import_tie(struct key_import *key)
 {
-    const struct saved_key *wanted = key->wanted;
-    struct bucket *bucket = &key->import->bucket;
-    size_t at = saved_key_current(wanted);
-    if (at == wanted->count || !has_version(key, at))
+    size_t at = saved_key_current(key->wanted);
+    assert(key->call == CALL_NONE);
+    if (at == key->wanted->count || !key_import_read(key) || !has_version(key, at))
         return true;
     if (!wanted_is_newest(key))
         return false;
-    const struct version_id *id = &wanted->versions[at].version.id;
-    int error = -ECANCELED;
+    tie_start(key);
+    return true;
+}
+
+static void tie_finish(struct key_import *key)
+{
+    struct bucket *bucket = &key->import->bucket;
+    int error = bucket_wait_for(bucket, &key->reply);
+    key->ties_alone = true;
     /* A file also gets a new version without a write, as when it has just lost another name. */
     for (unsigned attempts = 0; error == -ECANCELED && attempts < TIE_ATTEMPTS_MAX; attempts++) {
-        if (!find_shown_file(key, vfs_stat)) {
-            error = bucket->call.error == -ENOENT || bucket->call.error == -ENOTDIR
-                        ? 0
-                        : bucket->call.error;
-            break;
-        }
-        struct toystore_op file_version = bucket->call.version;
-        versions_tie(bucket->node, wanted->key, id, file_version, reply_store,
-                     bucket_next_call(bucket));
-        error = bucket_wait(bucket);
+        tie_start(key);
+        error = bucket_wait_for(bucket, &key->reply);
     }
     if (error < 0)
-        import_fail(key->import, wanted->key, id,
+        import_fail(key->import, key->wanted->key, current_id(key),
                     error == -ECANCELED ? "is not the current version, because its file keeps "
                                           "changing; stop the writer, and repeat the command"
                                         : bucket->call.why);
-    return true;
+}
+
+void key_import_end(struct key_import *key)
+{
+    key_import_read(key);
+    assert(key->queue_count == 0 && !key->is_opening);
+    if (key->call == CALL_TIE)
+        tie_finish(key);
+    key_import_discard(key);
+    free(key->queue);
+    free(key->queued_at);
+    map_free(&key->own_by_id);
+    saved_key_free(&key->own);
 }

@@ -13,6 +13,7 @@
 
 struct import_outcome {
     unsigned failures;
+    bool has_outage; /* among the failures */
     struct refusals refusals;
 };
 
@@ -20,7 +21,9 @@ struct import {
     struct bucket bucket; /* its vfs is strict and durable */
     struct import_outcome *outcome;
     bool knows_time;
-    int64_t now_ns; /* by the trusted clock, when a lock first mattered */
+    int64_t now_ns;      /* by the trusted clock, when a lock first mattered */
+    size_t queued_count; /* versions that key_import_queue() has taken, in all keys */
+    uint64_t queued_bytes;
 };
 
 /* ---- settings (import_settings.c) ---- */
@@ -37,37 +40,77 @@ bool import_settings(struct import *import, const struct bucket_settings *wanted
 /* Enables the bucket's paused lifecycle rules, and prints and logs that. False on failure. */
 bool import_activate_rules(struct import *import);
 
-/* ---- versions (import.c) ---- */
+/* ---- versions (import.c) ----
+ *
+ * Each step for a key takes several round trips, and most also disk syncs. So a step has one
+ * function that starts it and another that waits, and a caller takes many keys through each step
+ * together. The steps are, in this order:
+ *
+ *   starts                    waits
+ *   key_import_begin()        key_import_read()        reads the bucket's own versions
+ *   key_import_open_file()    key_import_from_file()   queues a copy of the visible file
+ *   key_import_send()         key_import_wait()        stores the queued versions; any number of
+ * times key_import_complete()    updates locks and tags key_import_tie()          key_import_end()
+ * makes the visible file the current version */
 
+/* The import of one key. It must stay in place from key_import_begin() to key_import_end(). */
 struct key_import {
     struct import *import;
     const struct saved_key *wanted;
+    enum { KEY_READING, KEY_READ, KEY_UNREADABLE } state;
+    struct key_read read;
     struct saved_key own;
     struct map own_by_id;  /* -> struct saved_version */
     struct vfs_file *file; /* staged for the version `staged` */
     size_t staged;
     uint64_t staged_size;
+    bool is_opening; /* key_import_from_file() has yet to wait for `opened` */
+    struct reply opened;
+
+    struct version_import *queue;
+    size_t *queued_at; /* the index in `wanted` of each queued version */
+    size_t queue_count, queue_capacity;
+    enum { CALL_NONE, CALL_SEND, CALL_TIE } call; /* that is in progress */
+    struct reply reply;                           /* of that call */
+    bool ties_alone;                              /* no other file with hard links is being tied */
 };
 
-/* Begins to import wanted->key by reading its existing versions. Returns false after a failure; the
- * caller then calls nothing else. `wanted` must last until key_import_end(). */
-bool key_import_begin(struct key_import *ret, struct import *import,
+/* Begins to import wanted->key. `wanted` must last until key_import_end(). */
+void key_import_begin(struct key_import *ret, struct import *import,
                       const struct saved_key *wanted);
+/* Returns true if key_import_read() would read a long list of versions. To bound the memory, take
+ * such a key through all steps on its own. */
+bool key_import_is_long(struct key_import *key);
+/* Waits until `own` is known. Returns false after a failure; the further steps then do nothing.
+ * They call this function themselves. */
+bool key_import_read(struct key_import *key);
 /* Returns true if the bucket lacks the data of wanted->versions[at], and can import it. */
-bool key_import_needs(const struct key_import *key, size_t at);
-/* Imports an S3 object's newest version by copying the file already at the object's path. Returns
- * false, without counting a failure, if its size or mtime differs from key->wanted. */
+bool key_import_needs(struct key_import *key, size_t at);
+/* Like key_import_needs(), but answers true instead of waiting if the data is small. */
+bool key_import_may_need(struct key_import *key, size_t at);
+
+/* Opens the visible file, if it can supply the newest version and that is needed. */
+void key_import_open_file(struct key_import *key);
+/* Queues an S3 object's newest version as a copy of that file. Returns false, without counting a
+ * failure, if no file was opened, or its size or mtime differs from key->wanted. */
 bool key_import_from_file(struct key_import *key);
 
 /* Begins to import the data of wanted->versions[at]. Continue with any number of key_import_write()
- * and one key_import_store(); after a failure, these do nothing. */
+ * and one key_import_queue(); after a failure, these do nothing. */
 void key_import_stage(struct key_import *key, size_t at);
 void key_import_write(struct key_import *key, uint64_t offset, struct slice data);
-void key_import_store(struct key_import *key);
+void key_import_queue(struct key_import *key);
 void key_import_discard(struct key_import *key);
+/* Queues the delete markers that the bucket lacks. Call it after all data has been queued. */
+void key_import_queue_markers(struct key_import *key);
 
-/* Imports the key's delete markers, locks and tags. A version keeps its unexpired retention unless
- * the imported one is at least as strong in both mode and date. */
+/* Returns true if the queued versions of all keys must be sent before more are queued. */
+bool import_queue_is_full(const struct import *import);
+void key_import_send(struct key_import *key);
+void key_import_wait(struct key_import *key);
+
+/* Imports the key's locks and tags. A version keeps its unexpired retention unless the imported one
+ * is at least as strong in both mode and date. */
 void key_import_complete(struct key_import *key);
 /* Deletes key->own.versions[at] from the target S3 bucket, unless an object lock protects it. */
 void key_import_remove(struct key_import *key, size_t at);

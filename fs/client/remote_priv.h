@@ -52,7 +52,7 @@ struct remote {
     struct frame_scanner scanner;
     struct list pending, timers_set;
     struct map unsent_gets; /* encoded parameters -> struct shared_get; see remote.c */
-    char node[300]; /* its address, as it was given */
+    char node[300];         /* its address, as it was given */
     char error[200];
 };
 

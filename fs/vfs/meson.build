@@ -12,6 +12,7 @@ fs_names += [
   'vfs/trusted_clock_rules.c',
   'vfs/versions/change.c',
   'vfs/versions/change_files.c',
+  'vfs/versions/change_imports.c',
   'vfs/versions/change_labels.c',
   'vfs/versions/change_list.c',
   'vfs/versions/cursor.c',

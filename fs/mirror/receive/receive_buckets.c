@@ -10,7 +10,10 @@
 
 #include <stdlib.h>
 
-enum { BATCH_VERSIONS = 10000 }; /* of deleted keys, in memory at once */
+enum {
+    BATCH_VERSIONS = 10000, /* of deleted keys, in memory at once */
+    KEYS_AHEAD = 64         /* whose versions or visible files are being read */
+};
 
 struct bucket_receiver {
     const struct run *run;
@@ -99,7 +102,7 @@ static void check(const struct bucket_receiver *receiver)
     if (store_io_failed(bucket->io))
         run_exit(store_io_explain(bucket->io, bucket->path));
     if (receiver->import.outcome->failures > 0)
-        run_stop(reply_is_outage(&bucket->call) ? EXIT_NO_QUORUM : EXIT_NO, bucket->path,
+        run_stop(receiver->import.outcome->has_outage ? EXIT_NO_QUORUM : EXIT_NO, bucket->path,
                  "not all versions could be stored, so the cut is not confirmed");
     receiver_lock_require(receiver->run->lock);
 }
@@ -211,22 +214,49 @@ static void begin_key(struct bucket_receiver *receiver, struct key_import *key,
                       const struct saved_key *wanted)
 {
     key_import_begin(key, &receiver->import, wanted);
+    key_import_read(key);
     check(receiver);
 }
 
-static void finish_key(struct bucket_receiver *receiver, struct key_import *key)
+static void read_batch(struct bucket_receiver *receiver)
 {
+    struct key_batch *batch = &receiver->batch;
+    for (size_t i = 0, begun = 0; i < batch->count; i++) {
+        for (; begun < min_size(i + KEYS_AHEAD, batch->count); begun++)
+            key_import_begin(&receiver->keys[begun], &receiver->import, &batch->keys[begun]);
+        key_import_read(&receiver->keys[i]);
+        check(receiver);
+    }
+}
+
+/* Stores the queued versions. An exit before that would leave their chunks behind. */
+static void send_queues(struct bucket_receiver *receiver)
+{
+    if (!store_io_failed(receiver->import.bucket.io))
+        receiver_lock_require(receiver->run->lock);
+    for (size_t i = 0; i < receiver->batch.count; i++)
+        key_import_send(&receiver->keys[i]);
+    for (size_t i = 0; i < receiver->batch.count; i++)
+        key_import_wait(&receiver->keys[i]);
     check(receiver);
-    key_import_complete(key);
-    remove_surplus(receiver, key);
-    key_import_tie(key);
-    key_import_end(key);
 }
 
 static void finish_batch(struct bucket_receiver *receiver)
 {
-    for (size_t i = 0; i < receiver->batch.count; i++)
-        finish_key(receiver, &receiver->keys[i]);
+    size_t count = receiver->batch.count;
+    for (size_t i = 0; i < count; i++)
+        key_import_queue_markers(&receiver->keys[i]);
+    send_queues(receiver);
+    for (size_t i = 0; i < count; i++) {
+        check(receiver);
+        key_import_complete(&receiver->keys[i]);
+        remove_surplus(receiver, &receiver->keys[i]);
+    }
+    check(receiver);
+    for (size_t i = 0; i < count; i++)
+        key_import_tie(&receiver->keys[i]);
+    for (size_t i = 0; i < count; i++)
+        key_import_end(&receiver->keys[i]);
     key_batch_clear(&receiver->batch);
 }
 
@@ -239,35 +269,45 @@ static void receive_version(struct bucket_receiver *receiver, struct key_import 
         key_import_write(key, message.a, message.bytes);
     if (!is_whole || message.type != MESSAGE_FILE_END || message.b != 0)
         key_import_discard(key); /* the sender reports a version that it cannot read */
+    if (!is_whole || message.type != MESSAGE_FILE_END)
+        send_queues(receiver);
     if (!is_whole)
         link_stop(receiver->link);
     if (message.type != MESSAGE_FILE_END)
         link_stop_malformed(receiver->link);
-    check(receiver);
-    key_import_store(key);
+    key_import_queue(key);
+    if (import_queue_is_full(&receiver->import) || receiver->import.outcome->failures > 0)
+        send_queues(receiver);
 }
 
 static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
 {
     struct key_batch *batch = &receiver->batch;
     struct buf wanted = {0};
+    bool has_chunks = false;
     if (!key_batch_decode(bytes, batch))
         link_stop_malformed(receiver->link);
-    for (size_t i = 0; i < batch->count; i++) {
-        if (receiver->digests.digests.count > 0)
-            scratch_map_put(&receiver->described, slice_str(batch->keys[i].key), slice_str(""));
-        begin_key(receiver, &receiver->keys[i], &batch->keys[i]);
-    }
+    for (size_t i = 0; i < batch->count && receiver->digests.digests.count > 0; i++)
+        scratch_map_put(&receiver->described, slice_str(batch->keys[i].key), slice_str(""));
+    read_batch(receiver);
     ask_about_surplus(receiver);
-    for (size_t i = 0; i < batch->count; i++) {
+    for (size_t i = 0; i < batch->count; i++)
+        keep_later_versions(receiver, &receiver->keys[i], &batch->keys[i]);
+    for (size_t i = 0, opened = 0; i < batch->count; i++) {
         struct saved_key *saved = &batch->keys[i];
         struct key_import *key = &receiver->keys[i];
-        keep_later_versions(receiver, key, saved);
-        bool has_newest = saved->is_shown && key_import_needs(key, 0) && key_import_from_file(key);
+        for (; opened < min_size(i + KEYS_AHEAD, batch->count); opened++)
+            key_import_open_file(&receiver->keys[opened]);
+        bool has_newest = key_import_from_file(key);
+        has_chunks |= has_newest && saved->versions[0].version.size > VFS_SMALL_MAX;
+        if (import_queue_is_full(&receiver->import))
+            send_queues(receiver);
         for (size_t at = saved->count; at-- > (has_newest ? 1 : 0);)
             if (key_import_needs(key, at))
                 wanted_version_append(&wanted, (struct wanted_version){i, at});
     }
+    if (has_chunks) /* link_send() may exit */
+        send_queues(receiver);
     link_send(receiver->link,
               (struct message){.type = MESSAGE_WANTED, .bytes = buf_slice(&wanted)});
     struct cursor cursor = cursor_of(wanted.size > 0 ? buf_slice(&wanted) : slice_str(""));

@@ -39,6 +39,7 @@ static bool versioning_invariant(const struct versioning *op)
 {
     switch (op->state) {
     case VERSIONING_SWAP:
+    case VERSIONING_FILL:
         return op_equal(&op->key.list.intent.id, &op->intent);
     case VERSIONING_RESOLVE:
         return !op->has_happened || entry_to_store(op) == NULL;
@@ -66,7 +67,8 @@ static bool has_trash(const struct versioning *op)
         if (list->entries[i].state == ENTRY_TRASH)
             return true;
     const struct toystore_op *stored = &op->stored.version.identity;
-    return !op_none(stored) && version_list_find(list, stored) == NULL;
+    return (!op_none(stored) && version_list_find(list, stored) == NULL) ||
+           imports_have_unlisted(op);
 }
 
 void versioning_end_try(struct versioning *op, int outcome)
@@ -105,7 +107,7 @@ static void versioning_reply(struct versioning *op)
     if (op->error == -EACCES && result->why == NULL)
         result->why = "the version is protected by object lock";
     else if (op->error == -EMLINK)
-        result->why = "the key has the most versions that it can have; delete some of them";
+        result->why = VERSIONS_MAX_TEXT;
     if (op->ret) {
         *op->ret = op->plan.subject;
         op->ret->place = NULL;
@@ -148,22 +150,24 @@ static void step_succeed(struct versioning *op)
 
 static void intend_on_written(struct key_state *key, int error)
 {
+    struct versioning *op = versioning_of(key);
     if (error == 0)
-        versioning_move(versioning_of(key), VERSIONING_SWAP);
+        versioning_move(op, op->plan.work == WORK_FILL ? VERSIONING_FILL : VERSIONING_SWAP);
     else
-        versioning_doubt(versioning_of(key), error);
+        versioning_doubt(op, error);
 }
 
 static void versioning_intend(struct versioning *op)
 {
     enum plan_work work = op->plan.work;
+    bool imports = work == WORK_IMPORT || work == WORK_FILL;
     op->intent = op->fs->face.op_new(op->fs->face.arg);
-    op->key.list.intent = (struct intent){.kind = work == WORK_REMOVE   ? INTENT_REMOVES
-                                                  : work == WORK_IMPORT ? INTENT_IMPORTS
-                                                                        : INTENT_SHOWS,
+    op->key.list.intent = (struct intent){.kind = work == WORK_REMOVE ? INTENT_REMOVES
+                                                  : imports           ? INTENT_IMPORTS
+                                                                      : INTENT_SHOWS,
                                           .id = op->intent,
                                           .began_ns = fs_wall_ns(op->fs)};
-    if (work != WORK_REMOVE)
+    if (work != WORK_REMOVE && work != WORK_FILL)
         op->key.list.intent.shown = op->plan.entry.version.identity;
     versioning_write_list(op, intend_on_written);
 }
@@ -194,6 +198,7 @@ static void resolve_on_written(struct key_state *key, int error)
 
 static void versioning_resolve(struct versioning *op)
 {
+    imports_trash_failed(op);
     version_list_resolve(&op->key.list, op->has_happened);
     versioning_write_list(op, resolve_on_written);
 }
@@ -260,7 +265,7 @@ static void decide_plan(struct versioning *op)
         [WORK_INSTALL] = VERSIONING_PLACE, [WORK_ADOPT] = VERSIONING_PLACE,
         [WORK_RESTORE] = VERSIONING_CLONE, [WORK_IMPORT] = VERSIONING_PLACE,
         [WORK_SHARE] = VERSIONING_SHARE,   [WORK_TAG] = VERSIONING_TAG,
-        [WORK_LOCK] = VERSIONING_LABEL};
+        [WORK_LOCK] = VERSIONING_LABEL,    [WORK_FILL] = VERSIONING_PLACE};
     struct versions_change change = op->change;
     struct plan plan;
     /* The conditions held for the file that this call has stamped, replaced or removed. */
@@ -277,6 +282,7 @@ static void decide_plan(struct versioning *op)
     const struct list_entry *adopted = version_list_find(&op->key.list, &op->adopted);
     op->input.is_adopted =
         adopted && adopted->state == ENTRY_STORED && is_visible(op, &op->adopted_file);
+    imports_prepare_plan(op);
     int planned = version_plan_make(&op->key.list, &op->key.file, &op->input, &plan);
     int error = check_repetition(op, planned, &plan);
     op->input.change = NULL;
@@ -314,9 +320,22 @@ static void versioning_on_read(struct key_state *key, int error)
         decide_plan(op);
 }
 
+/* Imports need the visible file only to resolve the intent of another kind of change. */
+static void versioning_on_list_read(struct key_state *key, int error)
+{
+    enum intent_kind kind = key->list.intent.kind;
+    if (error == 0 && kind != INTENT_NONE && kind != INTENT_IMPORTS)
+        key_state_read(key, versioning_on_read);
+    else
+        versioning_on_read(key, error);
+}
+
 static void versioning_read(struct versioning *op)
 {
-    key_state_read(&op->key, versioning_on_read);
+    if (op->change.action == VERSIONS_IMPORT_MANY)
+        key_state_read_list(&op->key, versioning_on_list_read);
+    else
+        key_state_read(&op->key, versioning_on_read);
 }
 
 /* ---- the entry point ---- */

@@ -10,6 +10,7 @@
  *   CLONE    stages a clone of the visible file or of a data file
  *   INTEND   writes the list with an intent
  *   SWAP     installs or removes the visible file, or installs an imported or adopted data file
+ *   FILL     installs the data files of many imported versions
  *   STAMP    makes the visible file the copy of the adopted version, without replacing it
  *   STORE    clones the visible file into the data file that an intent lacks
  *   RESOLVE  writes the list without its intent
@@ -32,8 +33,9 @@
     S(PAUSE, versioning_pause, TO(READ) | TO(END))                                                 \
     S(PLACE, versioning_place, TO(CLONE) | TO(INTEND) | RETRIES)                                   \
     S(CLONE, versioning_clone, TO(INTEND) | RETRIES)                                               \
-    S(INTEND, versioning_intend, TO(SWAP) | RETRIES)                                               \
+    S(INTEND, versioning_intend, TO(SWAP) | TO(FILL) | RETRIES)                                    \
     S(SWAP, versioning_swap, TO(STAMP) | RETRIES)                                                  \
+    S(FILL, versioning_fill, RETRIES)                                                              \
     S(STAMP, versioning_stamp_file, RETRIES)                                                       \
     S(STORE, versioning_store, TO(RESOLVE) | RETRIES)                                              \
     S(RESOLVE, versioning_resolve, RETRIES)                                                        \
@@ -83,6 +85,7 @@ struct versioning {
     int error;                 /* the result, from SWEEP on */
     struct vfs_result failure; /* its `why` and `status` */
     struct clone clone;
+    size_t fillings;             /* installations that FILL waits for */
     struct vfs_placement shared; /* for SHARE */
     struct vfs_node *labelled;   /* a reference to the data file of LABEL, or NULL */
     struct slice old_labels;     /* that file's extended attributes before LABEL */
@@ -113,6 +116,20 @@ void versioning_store(struct versioning *op);
 void versioning_share(struct versioning *op);
 void versioning_tag(struct versioning *op);
 void clone_close(struct clone *clone);
+/* Returns the placement of a new data file or visible copy of `version`. It charges no quota. */
+struct vfs_placement versioning_placement(struct versioning *op, struct vfs_attributes attributes,
+                                          const struct object_version *version);
+
+/* ---- change_imports.c; the functions do nothing for a change without `imports` ---- */
+void versioning_fill(struct versioning *op);
+/* Gives each import its size and an unused identity, for version_plan_make(). */
+void imports_prepare_plan(struct versioning *op);
+/* Turns the added entries whose data file has failed into trash. */
+void imports_trash_failed(struct versioning *op);
+/* Returns true if another writer has swept the entry of a data file that FILL has installed. */
+bool imports_have_unlisted(const struct versioning *op);
+/* Appends such entries to the list, as trash. */
+void imports_trash_unlisted(struct versioning *op);
 
 /* ---- change_labels.c ---- */
 void versioning_label(struct versioning *op);

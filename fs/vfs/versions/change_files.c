@@ -98,7 +98,11 @@ static void place_on_found(void *arg, const struct vfs_result *found)
     if (found->bytes.size == 0)
         vfs_node_set(&op->key.data, vfs_node_ref(found->node));
     version->place = vfs_text(&op->key.call, found->bytes);
-    version_list_find(&op->key.list, &version->identity)->version.place = version->place;
+    for (size_t i = 0; i < op->key.list.count; i++) {
+        struct list_entry *entry = &op->key.list.entries[i];
+        if (entry->state == ENTRY_ADDED && !entry->version.is_marker)
+            entry->version.place = version->place;
+    }
     versioning_enter(op, op->plan.work == WORK_ADOPT ? VERSIONING_CLONE : VERSIONING_INTEND);
 }
 
@@ -169,8 +173,8 @@ void versioning_clone(struct versioning *op)
 
 /* ---- SWAP ---- */
 
-static struct vfs_placement placement_of(struct versioning *op, struct vfs_attributes attributes,
-                                         const struct object_version *version)
+struct vfs_placement versioning_placement(struct versioning *op, struct vfs_attributes attributes,
+                                          const struct object_version *version)
 {
     return (struct vfs_placement){.mark = VERSIONS_IMPLICIT,
                                   .exclusive = true,
@@ -259,8 +263,8 @@ static void swap_data(struct key_state *key, int error)
         return;
     }
     struct vfs_placement placement =
-        placement_of(op, is_given ? op->change.placement.attributes : op->clone.attributes,
-                     &op->plan.entry.version);
+        versioning_placement(op, is_given ? op->change.placement.attributes : op->clone.attributes,
+                             &op->plan.entry.version);
     placement.charge = is_given ? VFS_CHARGE_ADDS : VFS_CHARGE_NOTHING;
     vfs_install(is_given ? *op->change.file : op->clone.file,
                 key_state_data_path(key, &op->plan.entry), &placement, swap_on_done, op);
@@ -277,9 +281,9 @@ void versioning_swap(struct versioning *op)
         vfs_remove(call->vfs, call->path, VFS_UNLINK, &(struct vfs_condition){.if_version = *old},
                    swap_on_done, op);
     } else {
-        struct vfs_placement placement =
-            placement_of(op, is_given ? op->change.placement.attributes : op->clone.attributes,
-                         &op->plan.entry.version);
+        struct vfs_placement placement = versioning_placement(
+            op, is_given ? op->change.placement.attributes : op->clone.attributes,
+            &op->plan.entry.version);
         placement.exclusive = op_none(old);
         placement.if_version = *old;
         if (is_given)
@@ -347,7 +351,8 @@ static void store_install(struct key_state *key, int error)
         return;
     }
     const struct list_entry *entry = shown_entry(op);
-    struct vfs_placement placement = placement_of(op, op->clone.attributes, &entry->version);
+    struct vfs_placement placement =
+        versioning_placement(op, op->clone.attributes, &entry->version);
     vfs_install(op->clone.file, key_state_data_path(key, entry), &placement, store_on_installed,
                 op);
 }
@@ -398,7 +403,7 @@ static void share_on_data(void *arg, const struct vfs_result *found)
         return;
     }
     clone_take_attributes(op, found);
-    op->shared = placement_of(op, op->clone.attributes, version);
+    op->shared = versioning_placement(op, op->clone.attributes, version);
     op->shared.exclusive = false;
     op->shared.if_version = found->version;
     clone_start(op, op->key.call.path,

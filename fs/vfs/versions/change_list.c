@@ -196,6 +196,7 @@ static void sweep_on_annex(struct key_state *key, int error)
         stored->state = ENTRY_TRASH;
         key->list.entries[key->list.count++] = *stored;
     }
+    imports_trash_unlisted(op);
     op->at = 0;
     if (error < 0)
         sweep_end(key, error);

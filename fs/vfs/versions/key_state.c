@@ -137,6 +137,9 @@ static void list_on_opened(void *arg, const struct vfs_result *found)
     } else if (found->attr.st_size <= VFS_SMALL_MAX || is_known) {
         vfs_close(found->file);
         list_take(state, found->version, found->bytes);
+    } else if (state->refuses_long_list) {
+        vfs_close(found->file);
+        state->read(state, -EFBIG);
     } else {
         state->list_file = found->file;
         buf_reserve(&state->bytes, (size_t)found->attr.st_size);

@@ -13,6 +13,7 @@ typedef void key_step_fn(struct key_state *state, int error);
 struct key_state {
     struct vfs_call call;
     const char *list_path;
+    bool refuses_long_list;        /* see versions_read_stored_short() */
     struct vfs_node *lists, *data; /* references to the annexes; NULL: not found yet */
 
     /* The list and the visible file, as they were last read. */

@@ -81,6 +81,8 @@ struct visible_file {
 /* Decodes an S3 object's version list, possibly empty. If malformed: false, and an empty list. */
 bool version_list_decode(struct slice value, struct version_list *ret);
 void version_list_encode(const struct version_list *list, struct buf *out);
+/* Makes room for `count` more entries, and one beyond them. Pointers to entries become invalid. */
+void version_list_reserve(struct version_list *list, size_t count);
 void version_list_free(struct version_list *list);
 bool version_stamp_decode(struct slice value, struct version_stamp *ret); /* borrows the key */
 void version_stamp_encode(const struct version_stamp *stamp, struct buf *out);
@@ -113,6 +115,8 @@ void version_history_of_list(const struct version_list *list, const struct visib
 
 /* ---- plan.c ---- */
 
+#define VERSIONS_MAX_TEXT "the key has the most versions that it can have; delete some of them"
+
 enum plan_work {
     WORK_NOTHING,
     WORK_LIST,    /* only the list changes */
@@ -122,6 +126,7 @@ enum plan_work {
     WORK_ADOPT,   /* a clone of the visible file becomes `entry`'s data, and the file its copy */
     WORK_RESTORE, /* a clone of `entry`'s data becomes the visible file */
     WORK_IMPORT,  /* the caller's file becomes `entry`'s data */
+    WORK_FILL,    /* the files of change->imports become the data of the entries that are added */
     WORK_SHARE,   /* a clone of the visible file replaces `entry`'s data */
     WORK_TAG      /* changes extended attributes, and no list */
 };

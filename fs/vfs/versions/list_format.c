@@ -172,6 +172,17 @@ bool version_list_decode(struct slice value, struct version_list *ret)
     return is_valid;
 }
 
+void version_list_reserve(struct version_list *list, size_t count)
+{
+    if (count == 0)
+        return;
+    struct list_entry *entries =
+        arena_alloc(&list->arena, (list->count + count + 1) * sizeof *entries);
+    for (size_t i = 0; i < list->count; i++)
+        entries[i] = list->entries[i];
+    list->entries = entries;
+}
+
 void version_list_free(struct version_list *list)
 {
     arena_free(&list->arena);

@@ -2,6 +2,8 @@
  * version leaves a list or a lock changes, so it has all rules of object lock. */
 #include "vfs/versions/list.h"
 
+#include "base/map.h"
+
 #include <stdlib.h>
 
 struct planner {
@@ -40,7 +42,8 @@ static int drop(struct planner *planner, const struct version_id *id)
 }
 
 /* Inserts `version` into the list by its `order`, or as the newest if that is 0. */
-static int add(struct planner *planner, struct object_version version)
+static int add_as(struct planner *planner, struct object_version version,
+                  struct toystore_op identity)
 {
     struct version_list *list = planner->list;
     size_t at = list->count;
@@ -55,7 +58,7 @@ static int add(struct planner *planner, struct object_version version)
     while (at > 0 && list->entries[at - 1].version.order > version.order)
         at--;
     version.is_stored = true;
-    version.identity = planner->input->fresh;
+    version.identity = identity;
     version.place = "";
     memmove(list->entries + at + 1, list->entries + at,
             (list->count++ - at) * sizeof *list->entries);
@@ -63,6 +66,11 @@ static int add(struct planner *planner, struct object_version version)
     planner->plan->entry = list->entries[at];
     planner->plan->subject = version;
     return 0;
+}
+
+static int add(struct planner *planner, struct object_version version)
+{
+    return add_as(planner, version, planner->input->fresh);
 }
 
 /* Plans to restore or remove the visible file, so that it matches the newest remaining version. */
@@ -168,6 +176,62 @@ static int plan_import(struct planner *planner)
     }
     planner->plan->work = version.is_marker ? WORK_LIST : WORK_IMPORT;
     return add(planner, version);
+}
+
+static void refuse_import(struct version_import *import, int error, const char *why)
+{
+    if (import->failure.error == 0)
+        reply_store(&import->failure, &(struct vfs_result){.error = error, .why = why});
+}
+
+static struct slice id_of_import(const struct version_import *import)
+{
+    return slice_of(import->version.id.bytes, VERSION_ID_SIZE);
+}
+
+/* Puts the imports that are still to be added into `ret`, by their IDs. */
+static void find_new_imports(const struct planner *planner, struct map *ret)
+{
+    static const char taken[] = "another version has its ID";
+    const struct versions_change *change = planner->change;
+    for (size_t i = 0; i < change->import_count; i++) {
+        struct version_import *import = &change->imports[i];
+        if (map_get(ret, id_of_import(import)) != NULL)
+            refuse_import(import, -EEXIST, taken);
+        else if (import->failure.error == 0)
+            map_put(ret, id_of_import(import), import);
+    }
+    for (size_t i = 0; i < planner->history.count; i++) {
+        const struct object_version *stored = &planner->history.versions[i];
+        struct version_import *same = map_remove(ret, slice_of(stored->id.bytes, VERSION_ID_SIZE));
+        if (same != NULL && !op_equal(&same->version.identity, &stored->identity))
+            refuse_import(same, -EEXIST, taken);
+    }
+}
+
+static int plan_import_many(struct planner *planner)
+{
+    const struct versions_change *change = planner->change;
+    struct plan *plan = planner->plan;
+    struct map new_imports = {0};
+    find_new_imports(planner, &new_imports);
+    version_list_reserve(planner->list, new_imports.count);
+    for (size_t i = 0; i < change->import_count; i++) {
+        struct version_import *import = &change->imports[i];
+        if (map_get(&new_imports, id_of_import(import)) != import)
+            continue;
+        if (!import->version.is_marker && import->file == NULL) {
+            refuse_import(import, -EAGAIN,
+                          "another client has changed its key meanwhile; repeat the command");
+        } else if (add_as(planner, import->version, import->fresh) < 0) {
+            refuse_import(import, -EMLINK, VERSIONS_MAX_TEXT);
+        } else {
+            import->version = plan->entry.version;
+            plan->work = import->file != NULL || plan->work == WORK_FILL ? WORK_FILL : WORK_LIST;
+        }
+    }
+    map_free(&new_imports);
+    return 0;
 }
 
 static int plan_relist(struct planner *planner)
@@ -340,6 +404,8 @@ static int plan_action(struct planner *planner)
         return plan_new_version(planner);
     case VERSIONS_IMPORT:
         return plan_import(planner);
+    case VERSIONS_IMPORT_MANY:
+        return plan_import_many(planner);
     case VERSIONS_KEEP_MARKER:
         return plan_keep_marker(planner);
     case VERSIONS_PRUNE:
@@ -364,7 +430,7 @@ int version_plan_make(struct version_list *list, const struct visible_file *file
 {
     struct planner planner = {list, file, input, input->change, .plan = ret};
     assert(list->intent.kind == INTENT_NONE);
-    if (input->change->leaves_file)
+    if (input->change->leaves_file || input->change->action == VERSIONS_IMPORT_MANY)
         version_history_of_list(list, file, &planner.history);
     else
         version_history_derive(list, file, &planner.history);

@@ -37,6 +37,12 @@ static void stored_start(struct vfs_call *call)
     key_state_read(container_of(call, struct key_state, call), stored_on_read);
 }
 
+static void stored_start_short(struct vfs_call *call)
+{
+    container_of(call, struct key_state, call)->refuses_long_list = true;
+    stored_start(call);
+}
+
 static void history_read(struct vfs_node *bucket, const char *key, struct version_history *ret,
                          vfs_step_fn *start, vfs_done_fn *done, void *arg)
 {
@@ -58,6 +64,12 @@ void versions_read_stored(struct vfs_node *bucket, const char *key, struct versi
                           vfs_done_fn *done, void *arg)
 {
     history_read(bucket, key, ret, stored_start, done, arg);
+}
+
+void versions_read_stored_short(struct vfs_node *bucket, const char *key,
+                                struct version_history *ret, vfs_done_fn *done, void *arg)
+{
+    history_read(bucket, key, ret, stored_start_short, done, arg);
 }
 
 /* ---- versions_open() ---- */

@@ -17,6 +17,7 @@
 #include "base/arena.h"
 #include "rules/annex.h"
 #include "vfs/bucket_settings.h"
+#include "vfs/reply.h"
 #include "vfs/vfs_install.h"
 
 /* The extended attribute that marks the implicit directories of a restored version's path. */
@@ -98,6 +99,10 @@ void versions_read(struct vfs_node *bucket, const char *key, struct version_hist
  * that file is a copy of the first one. */
 void versions_read_stored(struct vfs_node *bucket, const char *key, struct version_history *ret,
                           vfs_done_fn *done, void *arg);
+/* Like versions_read_stored(), but fails with -EFBIG if the list has over VFS_SMALL_MAX bytes, so
+ * that many keys can be read at once in bounded memory. */
+void versions_read_stored_short(struct vfs_node *bucket, const char *key,
+                                struct version_history *ret, vfs_done_fn *done, void *arg);
 const struct object_version *version_history_find(const struct version_history *history,
                                                   const struct version_id *id); /* or NULL */
 void version_history_free(struct version_history *history);
@@ -162,6 +167,9 @@ enum versions_action {
      * extended attributes. -EEXIST: a stored version has that ID. With `if_identity`, it instead
      * gives that version `*file` in place of data that is lost, and keeps its lock. */
     VERSIONS_IMPORT,
+    /* Like VERSIONS_IMPORT for each of `imports`, with two puts of the list in all. If the change
+     * succeeds, each version is stored unless it has a `failure`. */
+    VERSIONS_IMPORT_MANY,
     /* Records when a mount displaced the newest stored version, as a delete marker with the time
      * `version.created_ns`. With `placement.if_version`, the marker goes below that visible file;
      * without it, the file must be missing. */
@@ -187,6 +195,18 @@ struct pruned_version {
     bool is_gone;                /* set by a successful change: the version is no longer stored */
 };
 
+/* A version for VERSIONS_IMPORT_MANY. The members behind `attributes` start zeroed. */
+struct version_import {
+    struct object_version version; /* without an identity; the change uses that and `place` */
+    struct vfs_file *file; /* NULL for a marker; closed and set to NULL once it has been used */
+    struct vfs_attributes attributes; /* VFS_SET_EXACTLY */
+    struct reply failure;             /* of this version alone; the caller clears it */
+
+    /* Private. */
+    struct toystore_op fresh; /* the identity that the next plan gives it */
+    bool may_have_data;       /* the installation of its data file has ended, either way */
+};
+
 struct versions_change {
     enum versions_action action;
     /* `created_ns` is the time of a new version or marker. It is raised to follow the version below
@@ -207,6 +227,10 @@ struct versions_change {
     /* For VERSIONS_PRUNE. The array must last until `done`, and keeps its order. */
     struct pruned_version *pruned;
     size_t pruned_count;
+
+    /* For VERSIONS_IMPORT_MANY, preferably the oldest first. All of it must last until `done`. */
+    struct version_import *imports;
+    size_t import_count;
 
     /* Conditions on the version that is deleted or changed; else -ECANCELED. */
     struct toystore_op if_identity; /* none: any */
