@@ -3,7 +3,9 @@
  * Commits of regular files and hard links overlap, because each one waits for round trips and disk
  * syncs. They are always for different names in one directory, and none replaces the target of a
  * link that is in progress. A link whose target is being committed starts after that commit. So
- * the result is that of the archive's order. Every other member waits until they have ended. */
+ * the result is that of the archive's order. Every other member waits until they have ended.
+ *
+ * Links start in groups, whose requests then travel together and share disk syncs. */
 #include "backup/extract.h"
 
 #include "base/quote.h"
@@ -129,6 +131,8 @@ static struct commit *commit_at(struct extraction *extraction, uint64_t number)
 static void finish_oldest_commit(struct extraction *extraction)
 {
     struct commit *commit = commit_at(extraction, extraction->commits_ended++);
+    if (commit->waits > 0)
+        waitq_wake(&extraction->queued_links, 0);
     if (store_io_wait(extraction->io, &commit->reply) < 0) {
         record_failure(extraction, commit->path, S_IFREG, commit->reply.why);
     } else {
@@ -136,7 +140,7 @@ static void finish_oldest_commit(struct extraction *extraction)
         placement_forget(extraction, commit->path);
         extraction->progress.files++;
     }
-    extraction->file_commits -= commit->target_name == NULL;
+    extraction->large_commits -= commit->is_large;
     waitq_discard(&commit->links); /* not empty only if the connection is lost */
     reply_clear(&commit->reply);
     vfs_node_unref(commit->parent);
@@ -176,7 +180,7 @@ static struct commit *prepare_commit(struct extraction *extraction, const struct
     if (!is_independent(extraction, member->path))
         finish_commits(extraction);
     while (extraction->commits_started - extraction->commits_ended == COMMITS_MAX ||
-           extraction->file_commits == FILE_COMMITS_MAX)
+           extraction->large_commits == LARGE_COMMITS_MAX)
         finish_oldest_commit(extraction);
     struct commit *commit = commit_at(extraction, extraction->commits_started);
     *commit = (struct commit){.extraction = extraction};
@@ -201,7 +205,8 @@ static void extract_regular_file(struct extraction *extraction, struct tar_reade
     if (error == 0) {
         commit->path = base_string(slice_str(member->path));
         extraction->commits_started++;
-        extraction->file_commits++;
+        commit->is_large = member->attr.st_size > VFS_SMALL_MAX;
+        extraction->large_commits += commit->is_large;
     } else {
         record_job(&job, error);
     }
@@ -220,11 +225,15 @@ static void link_on_done(void *arg, const struct vfs_result *result)
     commit_on_done(arg, result->error == -ENOENT ? &missing : result);
 }
 
-static void link_on_target_ready(void *arg, int error)
+static void link_on_waited(void *arg, int error)
 {
     struct commit *link = arg;
     const struct extraction *extraction = link->extraction;
     if (error < 0)
+        link->target_error = error;
+    if (--link->waits > 0)
+        return;
+    if (link->target_error < 0)
         commit_on_done(link, &(struct vfs_result){.error = -ECANCELED, .why = target_failed});
     else
         vfs_link(extraction->io->vfs, (struct vfs_path){link->target_parent, link->target_name, 0},
@@ -282,10 +291,14 @@ static void extract_hard_link(struct extraction *extraction, const struct member
     link->parent = vfs_node_ref(job.path.at);
     link->target_name = base_string(slice_str(path_last_name(member->target)));
     extraction->commits_started++;
-    if (target != NULL && !target->reply.done)
-        waitq_add(&target->links, link_on_target_ready, link);
-    else
-        link_on_target_ready(link, target != NULL ? target->reply.error : 0);
+    link->waits = 1;
+    waitq_add(&extraction->queued_links, link_on_waited, link);
+    if (target != NULL && target->reply.done) {
+        link->target_error = target->reply.error;
+    } else if (target != NULL) {
+        link->waits++;
+        waitq_add(&target->links, link_on_waited, link);
+    }
     job_free(&job);
 }
 

@@ -15,8 +15,8 @@
 #include "backup/tar_reader.h"
 #include "client/store_io.h"
 
-/* A link takes more round trips than a file, and holds no data in memory. */
-enum { COMMITS_MAX = 256, FILE_COMMITS_MAX = 32 };
+/* A large commit is that of a file over VFS_SMALL_MAX bytes. */
+enum { COMMITS_MAX = 256, LARGE_COMMITS_MAX = 32 };
 
 /* A regular file that has been written and is being published, or a hard link that is being made.
  */
@@ -25,11 +25,14 @@ struct commit {
     char *path;
     struct reply reply;
     struct waitq links; /* to this name, which start when it is complete */
+    bool is_large;
 
     /* Only for a hard link. */
     struct vfs_node *parent, *target_parent; /* references */
     char *target_name;
     bool is_beside_target; /* the two parents are one directory */
+    unsigned waits;        /* before it starts: in queued_links, and for its target */
+    int target_error;
 };
 
 struct extraction {
@@ -61,7 +64,8 @@ struct extraction {
     bool has_narrowed;                               /* and has printed that */
     struct commit commits[COMMITS_MAX];
     uint64_t commits_started, commits_ended;
-    unsigned file_commits; /* in progress */
+    unsigned large_commits;    /* in progress */
+    struct waitq queued_links; /* start together, once the oldest commit is one of them */
 };
 
 /* Returns false once the store or the scratch space has failed. */
