@@ -324,6 +324,8 @@ struct publish_options {
     bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */
     bool majority;  /* fail rather than make a sloppy put */
     bool durable;   /* make the puts durable, which saves a separate sync */
+    /* A key that a promotion lists beside the file's name, in doubt; borrowed. May be empty. */
+    struct slice further_name;
 };
 /* Publishes the logged changes like content_publish(), with `options`. They apply to all puts of
  * the file until `done` is called. */

@@ -85,6 +85,8 @@ struct publish_options publish_options_of(const struct content *content)
         all.exclusive = all.exclusive || request->options.exclusive;
         all.majority = all.majority || request->options.majority;
         all.durable = all.durable || request->options.durable;
+        if (all.further_name.size == 0)
+            all.further_name = request->options.further_name;
     }
     return all;
 }
