@@ -322,12 +322,16 @@ static void encode_target(struct publication *publication, struct buf *out)
                                  .compaction_offset = map->compaction_offset,
                                  .stored = map->bytes,
                                  .xattrs = blob_slice(target->xattrs)};
-    record.names = base_alloc((base->name_count + 1) * sizeof *record.names);
+    record.names = base_alloc((base->name_count + 2) * sizeof *record.names);
     record.sure_count = base->sure_count;
     for (; record.name_count < base->name_count; record.name_count++)
         record.names[record.name_count] = blob_slice(base->names[record.name_count]);
     if (record.name_count == 0 || (base->name_pending && !publish_lists(base, content->key)))
         record.names[record.name_count++] = content->key;
+    struct slice further = publish_options_of(content).further_name;
+    if (!base->reference && base->name_count == 0 && further.size > 0 &&
+        !slice_equal(further, content->key))
+        record.names[record.name_count++] = further;
     size_t extent_pages = page_tree_page_count(&map->pages);
     record.page_count = extent_pages + record.usage_page_count;
     record.is_indexed = record.is_durable || record.usage_page_count > 0 || map->pages.height > 1;

@@ -1,10 +1,11 @@
 /* link: hard links. A file that is stored in its directory entry is first promoted to a file
  * record, which has a set of names. The record lists the new name before the reference is put
- * (chunks/links.c). An older version of toystore would lose the other names, so links are refused
- * until every member of the cluster supports them.
+ * (chunks/links.c); a promotion lists it at once. An older version of toystore would lose the other
+ * names, so links are refused until every member of the cluster supports them.
  *
  * A file that was created without a name gets its first name by an exclusive put. */
 #include "fs/core/chunks/links.h"
+#include "fs/core/entries/look.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/inodes/transient.h"
@@ -21,6 +22,7 @@ struct link_op {
     struct content *content;
     struct toystore_op name_op; /* the version of the new name */
     struct seen seen;
+    struct toystore_op promotion; /* the version of the record that has listed the new name */
     unsigned tries;
     bool settled; /* has already waited for a rename at the new name */
     fs_done_fn *done;
@@ -103,6 +105,8 @@ static void link_on_confirmed(void *arg, int error, const struct links_record *r
         links_orphan(op->fs, &op->seen.file, op->key, &op->name_op, link_on_withdrawn, op);
     else if (error < 0)
         link_end(op, error);
+    else if (record && op_equal(&record->before, &op->promotion))
+        link_on_counted(op, 0, 2);
     else
         links_count(op->fs, &op->seen.file, blob_slice(record ? record->value : op->seen.value),
                     link_on_counted, op);
@@ -158,6 +162,41 @@ static void link_retry(void *arg, int error)
         link_read_source(op);
 }
 
+static void link_on_promotion_loaded(void *arg, int error)
+{
+    link_on_name_added(arg, error, NULL);
+}
+
+/* Puts the new name if the record is still that of the promotion. The content loads it first, since
+ * a publication from its present base would list only the first name. */
+static void link_on_promotion_read(void *arg, const struct toystore_result *result)
+{
+    struct link_op *op = arg;
+    struct content *content = op->content;
+    const struct toystore_version *record = result->versions;
+    if (result->status != TOYSTORE_OK || result->sloppy || result->version_count != 1 ||
+        record->sloppy || !op_equal(&record->op, &content->base.record_op) ||
+        !op_equal(&content->file, &op->seen.file) || content->publication != NULL ||
+        content_loading(content) || content_nameless(content) ||
+        !links_lists(slice_from(record->value), op->key)) {
+        link_read_source(op);
+        return;
+    }
+    op->promotion = record->op;
+    op->seen.kind = TOYSTORE_REFERENCE;
+    seen_take_record(&op->seen, record);
+    content_load_record(content, record, link_on_promotion_loaded, op);
+}
+
+static void link_on_promoted(void *arg, int error)
+{
+    struct link_op *op = arg;
+    if (error == 0 && op->content->base.reference)
+        links_get(op->fs, &op->content->file, 1, link_on_promotion_read, op);
+    else
+        link_retry(op, error);
+}
+
 static void link_on_loaded(void *arg, int error)
 {
     struct link_op *op = arg;
@@ -167,7 +206,9 @@ static void link_on_loaded(void *arg, int error)
         return;
     }
     content_change(content, (struct change){.type = CHANGE_SET});
-    content_publish_with(content, (struct publish_options){.as_record = true}, link_retry, op);
+    content_publish_with(content,
+                         (struct publish_options){.as_record = true, .further_name = op->key},
+                         link_on_promoted, op);
 }
 
 static void link_on_source_read(void *arg, int error, const struct seen *seen)
