@@ -41,6 +41,14 @@ def pairs(count):
         yield (HARD_LINK, second, path) if kind == FILE else (kind, second, b"")
 
 
+def adjacent(count):
+    """Each file has a second name, which follows it."""
+    for kind, path, _ in tree(count):
+        yield kind, path, b""
+        if kind == FILE:
+            yield HARD_LINK, path + b".link", path
+
+
 def links(count):
     """One file has all the names."""
     yield FILE, b"top/file", b""
@@ -102,7 +110,7 @@ class Site:
 
 
 if __name__ == "__main__":
-    shapes = {shape.__name__: shape for shape in (tree, flat, pairs, links)}
+    shapes = {shape.__name__: shape for shape in (tree, flat, pairs, adjacent, links)}
     with open(1, "wb", buffering=1 << 20) as out:
         out.write(member(DIRECTORY, b"top", b""))
         out.writelines(member(*entry) for entry in shapes[sys.argv[1]](int(sys.argv[2])))
