@@ -1,5 +1,5 @@
 /* Imports the versions of a key; see import.h. */
-#include "buckets/import.h"
+#include "buckets/import_priv.h"
 
 #include "vfs/trusted_clock.h"
 #include "vfs/vfs_snapshots.h"
@@ -8,7 +8,6 @@
 
 enum {
     NS_PER_S = 1000000000,
-    TIE_ATTEMPTS_MAX = 5,
     /* Each send rewrites the key's list, and another writer waits only 3 s for its end. */
     QUEUED_VERSIONS_MAX = 1024,
     QUEUED_BYTES_MAX = 16 << 20
@@ -125,7 +124,8 @@ static int verify_own(struct key_import *key)
 
 void key_import_begin(struct key_import *ret, struct import *import, const struct saved_key *wanted)
 {
-    *ret = (struct key_import){.import = import, .wanted = wanted, .state = KEY_READING};
+    *ret = (struct key_import){
+        .import = import, .wanted = wanted, .state = KEY_READING, .markers_from = wanted->count};
     if (bucket_is_marked(import->bucket.node)) {
         key_read_start(&ret->read, &import->bucket, wanted->key);
     } else {
@@ -163,7 +163,7 @@ static struct saved_version *own_of(const struct key_import *key, size_t at)
     return map_get(&key->own_by_id, id_bytes(&key->wanted->versions[at].version.id));
 }
 
-static bool has_version(const struct key_import *key, size_t at)
+bool key_import_has(const struct key_import *key, size_t at)
 {
     const struct saved_version *own = own_of(key, at);
     return own && saved_version_is(own, &key->wanted->versions[at]) &&
@@ -183,10 +183,17 @@ static bool has_data(const struct saved_version *wanted)
     return !wanted->version.is_marker && wanted->data != SAVED_UNREADABLE;
 }
 
+/* Returns true if the bucket lacks the version or marker wanted->versions[at], and can import it.
+ */
+static bool lacks_version(struct key_import *key, size_t at)
+{
+    return key->wanted->versions[at].data != SAVED_UNREADABLE && key_import_read(key) &&
+           !key_import_has(key, at) && !is_locked_out(key, at);
+}
+
 bool key_import_needs(struct key_import *key, size_t at)
 {
-    return has_data(&key->wanted->versions[at]) && key_import_read(key) && !has_version(key, at) &&
-           !is_locked_out(key, at);
+    return !key->wanted->versions[at].version.is_marker && lacks_version(key, at);
 }
 
 bool key_import_may_need(struct key_import *key, size_t at)
@@ -273,7 +280,7 @@ void key_import_stage(struct key_import *key, size_t at)
     vfs_set_destination(key->file, (struct vfs_path){.at = bucket->node, .text = "version"});
 }
 
-static void fail_staged(struct key_import *key, const char *why)
+void key_import_fail_staged(struct key_import *key, const char *why)
 {
     import_fail(key->import, key->wanted->key, &key->wanted->versions[key->staged].version.id, why);
     key_import_discard(key);
@@ -286,12 +293,12 @@ void key_import_write(struct key_import *key, uint64_t offset, struct slice data
     if (key->file == NULL || data.size == 0)
         return;
     if (offset > size || data.size > size - offset) {
-        fail_staged(key, "it has more data than its size says");
+        key_import_fail_staged(key, "it has more data than its size says");
         return;
     }
     vfs_write(key->file, offset, data, reply_store, bucket_next_call(bucket));
     if (bucket_wait(bucket) < 0)
-        fail_staged(key, bucket->call.why);
+        key_import_fail_staged(key, bucket->call.why);
     key->staged_size = max_u64(key->staged_size, offset + data.size);
 }
 
@@ -321,7 +328,22 @@ static void dequeue(struct key_import *key, size_t i)
     key->import->queued_bytes -= version->is_marker ? 0 : version->size;
 }
 
-void key_import_queue(struct key_import *key)
+/* Queues the delete markers from index `first` on. A version is added in constant time only at the
+ * end of the list, so markers keep their place among the versions with data. */
+static void queue_markers_from(struct key_import *key, size_t first)
+{
+    for (; key->markers_from > first; key->markers_from--) {
+        if (!key->wanted->versions[key->markers_from - 1].version.is_marker)
+            continue;
+        if (key->queue_count >= QUEUED_VERSIONS_MAX) {
+            key_import_send(key);
+            key_import_wait(key);
+        }
+        enqueue(key, key->markers_from - 1, NULL);
+    }
+}
+
+void key_import_queue_staged(struct key_import *key)
 {
     uint64_t size = key->file ? key->wanted->versions[key->staged].version.size : 0;
     if (key->file && key->staged_size < size) /* it ends with a hole */
@@ -331,14 +353,16 @@ void key_import_queue(struct key_import *key)
     key->file = NULL;
 }
 
+void key_import_queue(struct key_import *key)
+{
+    if (key->file)
+        queue_markers_from(key, key->staged);
+    key_import_queue_staged(key);
+}
+
 void key_import_queue_markers(struct key_import *key)
 {
-    for (size_t i = key->wanted->count; i-- > 0 && key_import_read(key);) {
-        const struct saved_version *wanted = &key->wanted->versions[i], *own = own_of(key, i);
-        if (wanted->version.is_marker && wanted->data != SAVED_UNREADABLE &&
-            !(own && saved_version_is(own, wanted)) && !is_locked_out(key, i))
-            enqueue(key, i, NULL);
-    }
+    queue_markers_from(key, 0);
 }
 
 bool import_queue_is_full(const struct import *import)
@@ -353,8 +377,7 @@ void key_import_send(struct key_import *key)
     assert(key->call != CALL_SEND && key->call != CALL_TIE);
     for (size_t i = 0; i < key->queue_count; i++) {
         size_t at = key->queued_at[i];
-        bool is_needed = (key->queue[i].version.is_marker || key_import_needs(key, at)) &&
-                         !store_io_failed(bucket->io);
+        bool is_needed = lacks_version(key, at) && !store_io_failed(bucket->io);
         if (is_needed && own_of(key, at) == NULL) {
             key->queue[kept] = key->queue[i];
             key->queued_at[kept++] = at;
@@ -392,54 +415,6 @@ void key_import_wait(struct key_import *key)
         dequeue(key, i);
     }
     key->queue_count = 0;
-}
-
-/* ---- the visible file ---- */
-
-/* Returns true if a file with `attr` has the size and mtime of the source's visible file; any write
- * would have changed the mtime. */
-static bool is_shown_file(const struct saved_key *wanted, const struct stat *attr)
-{
-    const struct saved_version *current = &wanted->versions[saved_key_current(wanted)];
-    return S_ISREG(attr->st_mode) && (uint64_t)attr->st_size == current->version.size &&
-           saved_time_ns(attr->st_mtim) ==
-               (wanted->is_shown ? wanted->shown_mtime_ns : current->mtime_ns);
-}
-
-static struct vfs_path visible_path(const struct key_import *key)
-{
-    return (struct vfs_path){.at = key->import->bucket.node, .text = key->wanted->key};
-}
-
-void key_import_open_file(struct key_import *key)
-{
-    if (!key->wanted->is_shown || !key_import_needs(key, 0))
-        return;
-    key->is_opening = true;
-    vfs_open(vfs_of(key->import->bucket.node), visible_path(key), reply_store, &key->opened);
-}
-
-bool key_import_from_file(struct key_import *key)
-{
-    struct bucket *bucket = &key->import->bucket;
-    if (!key->is_opening)
-        return false;
-    key->is_opening = false;
-    bool is_found = bucket_wait_for(bucket, &key->opened) == 0 &&
-                    is_shown_file(key->wanted, &bucket->call.attr);
-    struct vfs_file *from = bucket->call.file;
-    uint64_t size = key->wanted->versions[0].version.size;
-    if (is_found)
-        key_import_stage(key, 0);
-    for (uint64_t at = 0; key->file && at < size; at += bucket->call.size) {
-        vfs_copy(key->file, at, from, at, size - at, reply_store, bucket_next_call(bucket));
-        if (bucket_wait(bucket) < 0 || bucket->call.size == 0)
-            fail_staged(key, bucket->call.why ? bucket->call.why : "its file has become shorter");
-        key->staged_size = at + bucket->call.size;
-    }
-    close_file(key, &from);
-    key_import_queue(key);
-    return is_found;
 }
 
 /* ---- all else ---- */
@@ -484,19 +459,6 @@ static void update_version(struct key_import *key, const struct saved_version *o
         change_key(key->import, name, change);
 }
 
-/* Returns true if the bucket has no version of the key that is newer than the imported ones. */
-static bool wanted_is_newest(const struct key_import *key)
-{
-    const struct object_version *newest = &key->wanted->versions[0].version;
-    for (size_t i = 0; i < key->own.count; i++) {
-        const struct object_version *own = &key->own.versions[i].version;
-        if (own->is_stored && own->order >= newest->order &&
-            !version_id_equal(&own->id, &newest->id))
-            return false;
-    }
-    return true;
-}
-
 void key_import_complete(struct key_import *key)
 {
     const struct saved_key *wanted = key->wanted;
@@ -517,70 +479,12 @@ void key_import_remove(struct key_import *key, size_t at)
     own->is_stored = !import_remove_version(key->import, key->own.key, own);
 }
 
-/* ---- the end of a key ---- */
-
-static const struct version_id *current_id(const struct key_import *key)
-{
-    return &key->wanted->versions[saved_key_current(key->wanted)].version.id;
-}
-
-/* A file with several names may be several keys. Their ties would overwrite each other's stamps
- * (vfs/versions/stamps.c), so they are left to key_import_end(). */
-static void tie_on_found(void *arg, const struct vfs_result *found)
-{
-    struct key_import *key = arg;
-    if (found->error < 0 && found->error != -ENOENT && found->error != -ENOTDIR)
-        reply_store(&key->reply, found);
-    else if (found->error < 0 || !is_shown_file(key->wanted, &found->attr))
-        reply_store(&key->reply, &(struct vfs_result){0});
-    else if (found->attr.st_nlink > 1 && !key->ties_alone)
-        reply_store(&key->reply, &(struct vfs_result){.error = -ECANCELED, .why = ""});
-    else
-        versions_tie(key->import->bucket.node, key->wanted->key, current_id(key), found->version,
-                     reply_store, &key->reply);
-}
-
-static void tie_start(struct key_import *key)
-{
-    key->call = CALL_TIE;
-    vfs_stat(vfs_of(key->import->bucket.node), visible_path(key), tie_on_found, key);
-}
-
-bool key_import_tie(struct key_import *key)
-{
-    size_t at = saved_key_current(key->wanted);
-    assert(key->call == CALL_NONE);
-    if (at == key->wanted->count || !key_import_read(key) || !has_version(key, at))
-        return true;
-    if (!wanted_is_newest(key))
-        return false;
-    tie_start(key);
-    return true;
-}
-
-static void tie_finish(struct key_import *key)
-{
-    struct bucket *bucket = &key->import->bucket;
-    int error = bucket_wait_for(bucket, &key->reply);
-    key->ties_alone = true;
-    /* A file also gets a new version without a write, as when it has just lost another name. */
-    for (unsigned attempts = 0; error == -ECANCELED && attempts < TIE_ATTEMPTS_MAX; attempts++) {
-        tie_start(key);
-        error = bucket_wait_for(bucket, &key->reply);
-    }
-    if (error < 0)
-        import_fail(key->import, key->wanted->key, current_id(key),
-                    error == -ECANCELED ? "is not the current version, because its file keeps "
-                                          "changing; stop the writer, and repeat the command"
-                                        : bucket->call.why);
-}
-
 void key_import_end(struct key_import *key)
 {
     key_import_read(key);
     assert(key->queue_count == 0 && !key->is_opening);
     if (key->call == CALL_TIE)
-        tie_finish(key);
+        key_import_finish_tie(key);
     key_import_discard(key);
     free(key->queue);
     free(key->queued_at);

@@ -40,18 +40,19 @@ bool import_settings(struct import *import, const struct bucket_settings *wanted
 /* Enables the bucket's paused lifecycle rules, and prints and logs that. False on failure. */
 bool import_activate_rules(struct import *import);
 
-/* ---- versions (import.c) ----
+/* ---- versions (import.c, import_file.c) ----
  *
  * Each step for a key takes several round trips, and most also disk syncs. So a step has one
  * function that starts it and another that waits, and a caller takes many keys through each step
  * together. The steps are, in this order:
  *
- *   starts                    waits
- *   key_import_begin()        key_import_read()        reads the bucket's own versions
- *   key_import_open_file()    key_import_from_file()   queues a copy of the visible file
- *   key_import_send()         key_import_wait()        stores the queued versions; any number of
- * times key_import_complete()    updates locks and tags key_import_tie()          key_import_end()
- * makes the visible file the current version */
+ *   starts                   waits
+ *   key_import_begin()       key_import_read()       reads the bucket's own versions
+ *   key_import_open_file()   key_import_from_file()  queues a copy of the visible file
+ *   key_import_send()        key_import_wait()       stores the queued versions, as often as needed
+ *   -                        key_import_complete()   updates locks and tags
+ *   key_import_tie()         key_import_end()        makes the visible file the current version
+ */
 
 /* The import of one key. It must stay in place from key_import_begin() to key_import_end(). */
 struct key_import {
@@ -70,6 +71,7 @@ struct key_import {
     struct version_import *queue;
     size_t *queued_at; /* the index in `wanted` of each queued version */
     size_t queue_count, queue_capacity;
+    size_t markers_from; /* the delete markers from this index on have been queued */
     enum { CALL_NONE, CALL_SEND, CALL_TIE } call; /* that is in progress */
     struct reply reply;                           /* of that call */
     bool ties_alone;                              /* no other file with hard links is being tied */
@@ -96,12 +98,12 @@ void key_import_open_file(struct key_import *key);
 bool key_import_from_file(struct key_import *key);
 
 /* Begins to import the data of wanted->versions[at]. Continue with any number of key_import_write()
- * and one key_import_queue(); after a failure, these do nothing. */
+ * and one key_import_queue(); after a failure, these do nothing. Give the oldest version first. */
 void key_import_stage(struct key_import *key, size_t at);
 void key_import_write(struct key_import *key, uint64_t offset, struct slice data);
 void key_import_queue(struct key_import *key);
 void key_import_discard(struct key_import *key);
-/* Queues the delete markers that the bucket lacks. Call it after all data has been queued. */
+/* Queues the remaining delete markers. Call it after all data has been queued. */
 void key_import_queue_markers(struct key_import *key);
 
 /* Returns true if the queued versions of all keys must be sent before more are queued. */

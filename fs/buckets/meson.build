@@ -3,6 +3,7 @@ bucket_decoder_sources = files('saved_key.c')
 bucket_sources = bucket_decoder_sources + files(
   'bucket.c',
   'import.c',
+  'import_file.c',
   'import_settings.c',
   'public.c',
   'refusals.c',

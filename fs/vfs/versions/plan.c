@@ -49,8 +49,8 @@ static int add_as(struct planner *planner, struct object_version version,
     size_t at = list->count;
     if (list->count >= VERSIONS_MAX)
         return -EMLINK;
-    const struct list_entry *newest = version_list_stored(list, NULL);
-    if (version.order == 0 && newest)
+    const struct list_entry *newest = version.order == 0 ? version_list_stored(list, NULL) : NULL;
+    if (newest)
         version.created_ns = version_time_after(&newest->version, version.created_ns);
     if (version.order == 0)
         version.order = max_u64(at > 0 ? list->entries[at - 1].version.order + 1 : 1,
