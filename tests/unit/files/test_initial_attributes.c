@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "fs/core/requests/deferred.h"
+#include "fs/core/store/acl.h"
 #include "fs_calls.h"
 
 enum { LARGE = 3 << 20, OLD_TIME = 1000, EXCLUSIVE = O_WRONLY | O_CREAT | O_EXCL };
@@ -161,6 +162,59 @@ static void a_permission_that_another_mount_has_given_counts(void **state)
     assert_int_equal(close_file(), 0);
 }
 
+/* u::rw, u:1:rw, g::-, m::rw, o::- */
+static const uint8_t shared_acl[] = {2,  0, 0, 0,             /* the version */
+                                     1,  0, 6, 0, 0, 0, 0, 0, /* the owner */
+                                     2,  0, 6, 0, 1, 0, 0, 0, /* a named user */
+                                     4,  0, 0, 0, 0, 0, 0, 0, /* the group */
+                                     16, 0, 6, 0, 0, 0, 0, 0, /* the mask */
+                                     32, 0, 0, 0, 0, 0, 0, 0};
+
+static void keep_bytes(void *arg, const struct fs_answer *answer)
+{
+    keep(arg, answer);
+    last.size = answer->bytes.size;
+    if (last.size > 0)
+        memcpy(last.bytes, answer->bytes.data, last.size);
+}
+
+/* Returns the attributes of "g" as the other mount sees them. The file must have the given mask. */
+static struct stat seen_with_mask(uint8_t mask)
+{
+    enum { MASK_AT = 4 + 3 * 8 + 2 };
+    uint64_t file = lookup(reader, "g");
+    struct stat attr = last.answer.attr;
+    fs_getxattr(reader, file, ACL_ACCESS, keep_bytes, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.size, sizeof shared_acl);
+    assert_int_equal(last.bytes[MASK_AT], mask);
+    return attr;
+}
+
+static void with_an_inherited_acl_a_new_group_or_mask_is_not_deferred(void **state)
+{
+    const struct stat old = {.st_mtim.tv_sec = OLD_TIME};
+    (void)state;
+    assert_int_equal(close_file(), 0);
+    fs_setxattr(creator, FS_ROOT, ACL_DEFAULT, slice_of(shared_acl, sizeof shared_acl), 0, keep,
+                NULL);
+    assert_int_equal(ended(), 0);
+    create("g", EXCLUSIVE);
+    assert_int_equal(set_as(root, (struct stat){.st_gid = 6}, FS_SET_GID), 0);
+    assert_int_equal(seen_with_mask(0).st_gid, 6);
+    store.puts = 0;
+    assert_int_equal(set_mode(0640), 0);
+    assert_int_not_equal(store.puts, 0);
+    store.puts = 0;
+    assert_int_equal(set_as(root, old, FS_SET_MTIME), 0);
+    assert_int_equal(store.puts, 0);
+    assert_int_equal(close_file(), 0);
+    pass_ms(FRESH_MS);
+    struct stat attr = seen_with_mask(4);
+    assert_int_equal(attr.st_mode, S_IFREG | 0640);
+    assert_int_equal(attr.st_mtim.tv_sec, OLD_TIME);
+}
+
 static void other_callers_and_other_changes_are_not_deferred(void **state)
 {
     (void)state;
@@ -287,21 +341,23 @@ static void they_do_not_bring_back_a_removed_file(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(the_changes_of_tar_join_the_close),
-                                       TEST(they_wait_only_briefly),
-                                       TEST(they_do_not_publish_later_writes_early),
-                                       TEST(a_change_after_a_write_is_not_left_behind),
-                                       TEST(a_removed_permission_is_never_deferred),
-                                       TEST(a_permission_that_another_mount_has_given_counts),
-                                       TEST(other_callers_and_other_changes_are_not_deferred),
-                                       TEST(a_file_with_data_is_not_deferred),
-                                       TEST(a_closed_or_reopened_file_is_not_deferred),
-                                       TEST(an_exported_file_is_not_deferred),
-                                       TEST(fsync_makes_them_durable),
-                                       TEST(a_snapshot_waits_for_them),
-                                       TEST(the_close_repeats_a_failed_publication),
-                                       TEST(the_close_reports_a_lost_change),
-                                       TEST(a_loss_that_no_close_reports_is_recorded),
-                                       TEST(they_do_not_bring_back_a_removed_file)};
+    const struct CMUnitTest tests[] = {
+        TEST(the_changes_of_tar_join_the_close),
+        TEST(they_wait_only_briefly),
+        TEST(they_do_not_publish_later_writes_early),
+        TEST(a_change_after_a_write_is_not_left_behind),
+        TEST(a_removed_permission_is_never_deferred),
+        TEST(a_permission_that_another_mount_has_given_counts),
+        TEST(with_an_inherited_acl_a_new_group_or_mask_is_not_deferred),
+        TEST(other_callers_and_other_changes_are_not_deferred),
+        TEST(a_file_with_data_is_not_deferred),
+        TEST(a_closed_or_reopened_file_is_not_deferred),
+        TEST(an_exported_file_is_not_deferred),
+        TEST(fsync_makes_them_durable),
+        TEST(a_snapshot_waits_for_them),
+        TEST(the_close_repeats_a_failed_publication),
+        TEST(the_close_reports_a_lost_change),
+        TEST(a_loss_that_no_close_reports_is_recorded),
+        TEST(they_do_not_bring_back_a_removed_file)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

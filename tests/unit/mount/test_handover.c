@@ -128,6 +128,39 @@ static void forgotten_nodes_stay_stale_and_new_names_are_still_synced(void **unu
     store_close();
 }
 
+static uint32_t stored_permissions(const char *name)
+{
+    const struct double_version *version = map_get(&store.versions, slice_str(name));
+    return version->attributes.mode & ALLPERMS;
+}
+
+static void a_deferred_change_of_attributes_is_published_first(void **unused)
+{
+    const struct fs_caller creator = {.pid = 77};
+    (void)unused;
+    store_open();
+    struct worker worker = worker_new(true);
+    fs_create(worker.fs, FS_ROOT, "f", 0600, O_WRONLY | O_CREAT | O_EXCL, creator, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t node = last.answer.node, handle = last.answer.handle;
+    pass_ms(1000);
+    fs_setattr(worker.fs, node, 0, &(struct stat){.st_mode = 0640}, FS_SET_MODE, creator, keep,
+               NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(stored_permissions("f"), 0600);
+    assert_non_null(fs_handover_unfinished(worker.fs));
+    hand_over(&worker);
+    assert_int_equal(stored_permissions("f"), 0640);
+    assert_true(handle_get(worker.fs, handle)->has_deferred); /* its close reports a failure */
+    fs_setattr(worker.fs, node, 0, &(struct stat){.st_mode = 0644}, FS_SET_MODE, creator, keep,
+               NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(flush(worker.fs, handle), 0);
+    assert_int_equal(stored_permissions("f"), 0644);
+    worker_free(&worker);
+    store_close();
+}
+
 static void a_page_that_is_written_back_is_still_compared_with_its_copy(void **unused)
 {
     uint8_t page[4096] = {0};
@@ -209,6 +242,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_with_extent_pages_goes_on_and_frees_its_chunks),
         cmocka_unit_test(forgotten_nodes_stay_stale_and_new_names_are_still_synced),
+        cmocka_unit_test(a_deferred_change_of_attributes_is_published_first),
         cmocka_unit_test(a_page_that_is_written_back_is_still_compared_with_its_copy),
         cmocka_unit_test(format_1_restores)};
     samples = argc > 1 ? argv[1] : ".";
