@@ -233,9 +233,9 @@ enum toystore_change {
                                default ones otherwise; a directory there is IS_DIRECTORY */
     TOYSTORE_DELETE = 2,    /* a tombstone; extra as given */
     TOYSTORE_TOUCH = 3, /* only raises atime, mtime, ctime to those given; NOT_FOUND when absent */
-    /* Permission bits, owner, group and times as given; all else is kept from the version that
-     * `match` names first. Needs IF_MATCH. CONFLICT unless that version is a TOYSTORE_FILE.
-     * UNAVAILABLE before protocol version 9. */
+    /* Permission bits, owner, group and times as given, and extra unless that is empty; all else is
+     * kept from the version that `match` names first. Needs IF_MATCH. CONFLICT unless that version
+     * is a TOYSTORE_FILE or TOYSTORE_SYMLINK. UNAVAILABLE before protocol version 9. */
     TOYSTORE_SET_ATTRIBUTES = 4
 };
 

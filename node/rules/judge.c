@@ -87,13 +87,13 @@ static const struct version *first_named(const struct visible *visible, const st
 static enum toystore_status set_attributes(const struct version *old, const struct judge_put *put,
                                            struct version *version)
 {
-    if (!old || old->kind != TOYSTORE_FILE)
+    if (!old || (old->kind != TOYSTORE_FILE && old->kind != TOYSTORE_SYMLINK))
         return TOYSTORE_CONFLICT;
     const struct toystore_attributes *from = &put->attributes;
     struct toystore_attributes *to = &version->attributes;
     version->kind = old->kind;
     version->value = old->value;
-    version->extra = old->extra;
+    version->extra = put->extra.size > 0 ? put->extra : old->extra;
     *to = old->attributes;
     to->mode = (to->mode & (uint32_t)S_IFMT) | (from->mode & (uint32_t)ALLPERMS);
     to->uid = from->uid;

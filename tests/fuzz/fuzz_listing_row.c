@@ -50,7 +50,8 @@ void fuzz_example(struct prng *prng, struct buf *out)
     const struct listing_state nothing = listing_state_of(NULL);
     const struct listing listing = {.kind = (uint8_t)prng_below(prng, TOYSTORE_INTERNAL + 1),
                                     .sloppy = prng_below(prng, 4) == 0,
-                                    .attributes.mode = S_IFREG};
+                                    .attributes.mode = S_IFREG,
+                                    .extra = slice_of("extra", prng_below(prng, 6))};
     const char *key = prng_below(prng, 2) == 0 ? "directory/name" : ".toystore/name";
     listing_write_rows(slice_str(key), &nothing, &listing, keep_row, out);
 }

@@ -261,7 +261,7 @@ static void an_attribute_put_needs_the_inline_file_that_it_names(void **state)
         begin(&f);
         stands(&f, (enum toystore_kind)kind, "old");
         sets_attributes(&f, &f.base.reg.version.op);
-        if (kind == TOYSTORE_FILE)
+        if (kind == TOYSTORE_FILE || kind == TOYSTORE_SYMLINK)
             f.put.condition = TOYSTORE_ALWAYS;
         assert_int_equal(say(&f), VERDICT_REFUSED);
         assert_int_equal(f.said.answer, TOYSTORE_CONFLICT);

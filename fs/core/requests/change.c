@@ -2,6 +2,7 @@
  * change goes into its log. For a directory, symlink or special file it is one put of the entry, as
  * it is for the attributes of a closed inline file whose data this mount does not have. */
 #include "fs/core/entries/dir_prefix.h"
+#include "fs/core/identity/identity.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/acl.h"
@@ -329,7 +330,7 @@ static void change_on_read(void *arg, int error, const struct seen *seen)
         change_entry(op, seen);
 }
 
-/* ---- inline files, without reading their data ---- */
+/* ---- inline files and symlinks, without reading their data ---- */
 
 static void attributes_on_loaded(void *arg, int error)
 {
@@ -373,7 +374,7 @@ static void attributes_on_put(void *arg, const struct toystore_result *result)
 }
 
 /* Changes the attributes of the version `seen`, and leaves its data to the replicas. Like a
- * publication, the put may become sloppy. */
+ * publication, the put may become sloppy, and ends a renamed file's state as an unchanged copy. */
 static void put_attributes(struct change_op *op, const struct seen *seen)
 {
     struct change change = op->changes[0];
@@ -384,22 +385,30 @@ static void put_attributes(struct change_op *op, const struct seen *seen)
     seen_take(&op->seen, seen);
     op->seen.attributes = image.attributes;
     image_free(&image);
+    blob_unref(&op->seen.extra);
+    op->seen.extra = changed_extra(seen->extra);
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(inode_key(op->inode)),
                                        .condition = TOYSTORE_IF_MATCH,
                                        .match = &op->seen.op,
                                        .match_count = 1,
                                        .change = TOYSTORE_SET_ATTRIBUTES,
-                                       .kind = TOYSTORE_FILE,
-                                       .attributes = op->seen.attributes};
+                                       .kind = seen->kind,
+                                       .attributes = op->seen.attributes,
+                                       .extra = bytes_of(blob_slice(op->seen.extra))};
     fs_submit(op->fs, &request, attributes_on_put, op);
 }
 
-/* A content has its own publications. They also clear the mark of a rename in `extra`, and replace
- * equal siblings. */
+static bool has_inline_value(const struct seen *seen)
+{
+    return seen->kind == TOYSTORE_FILE || seen->kind == TOYSTORE_SYMLINK;
+}
+
+/* A content has its own publications, which also replace equal siblings. Extended attributes may
+ * include an ACL, which chmod changes. */
 static bool may_put_attributes(const struct change_op *op, const struct seen *seen)
 {
-    return seen->kind == TOYSTORE_FILE && blob_slice(seen->extra).size == 0 &&
+    return has_inline_value(seen) && xattr_of_extra(blob_slice(seen->extra)).size == 0 &&
            seen->equal == NULL && op->inode->content == NULL &&
            fs_allows(op->fs, PROTOCOL_ATTRIBUTE_PUTS);
 }
@@ -430,7 +439,7 @@ static void change_begin(void *arg, int error)
         change_content(op, NULL);
     else if (inode_is_unlinked(inode) && inode->content == NULL)
         change_locally(op);
-    else if (inode->seen.kind == TOYSTORE_FILE && is_plain_set(op))
+    else if (has_inline_value(&inode->seen) && is_plain_set(op))
         inode_revalidate_attr(inode, 0, change_on_stat, op);
     else
         inode_revalidate(inode, change_on_read, op);

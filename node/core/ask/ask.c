@@ -38,8 +38,8 @@ static enum toystore_status check_words(const struct toystore_request *request, 
         wrong = "change";
     else if (request->change == TOYSTORE_SET_ATTRIBUTES &&
              (request->type != TOYSTORE_PUT || request->condition != TOYSTORE_IF_MATCH ||
-              request->match_count == 0 || request->value.size + request->extra.size > 0))
-        wrong = "a change of attributes is a put that names a version, and has no value or extra";
+              request->match_count == 0 || request->value.size > 0))
+        wrong = "a change of attributes is a put that names a version, and has no value";
     else if (request->kind > TOYSTORE_INTERNAL)
         wrong = "kind";
     else if (request->match_count > MATCH_MAX)

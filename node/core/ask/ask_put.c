@@ -159,12 +159,14 @@ static void tell_memory(struct core *core, struct ask_put *put)
     struct buf bytes = {0};
     bool known = put->sure && !put->absent && (put->put.held || put->put.listing != 0) &&
                  shows(core, put, &record);
-    if (known)
+    if (known) {
         listing_of(&record, &listing);
+        listing.extra = arena_copy(&put->arena, listing.extra); /* it may be in put->put.frame */
+    }
     /* A previous record that was made from a listing has the size, but not the value. */
     if (known && follows(&put->request) && put->put.stood.size == 0)
         listing.attributes.size = record.reg.version.attributes.size;
-    bool has_value = known && listing.plain && has_own_value(put, &record);
+    bool has_value = known && listing_is_complete(&listing) && has_own_value(put, &record);
     if (known && (put->put.held || has_value))
         record_encode(&bytes, &record);
     bool still_absent = put->sure && put->absent && put->put.stood.size == 0;
@@ -174,7 +176,7 @@ static void tell_memory(struct core *core, struct ask_put *put)
     bool is_only_version = put->request.condition == TOYSTORE_IF_ABSENT &&
                            !key_cache_unsure_after(core, put->name.id.sequence);
     key_cache_put_end(core, &put->put, put->sure, encoded);
-    dir_cache_put_end(core, put->put.listing, put->key, known && listing.plain ? &listing : NULL,
+    dir_cache_put_end(core, put->put.listing, put->key, known ? &listing : NULL,
                       has_value ? encoded : NULL, is_only_version);
     blob_unref(&encoded);
 }

@@ -45,6 +45,7 @@ struct entry {
     uint8_t kind;
     struct op_id op;
     struct toystore_attributes attributes;
+    struct blob *extra;  /* of version `op`; NULL if that has none */
     struct blob *record; /* the encoded record of version `op`, or NULL */
     struct list link;    /* in names->with_record, if there is a record */
 };
@@ -116,10 +117,33 @@ static void record_keep(struct dir_cache *names, struct entry *entry, struct blo
         record_drop(names, container_of(names->with_record.next, struct entry, link));
 }
 
+/* Sets the version that the entry shows. Only a complete listing entry can make it certain. */
+static void entry_set(struct entry *entry, const struct listing *from, bool certain)
+{
+    entry->certain = certain && listing_is_complete(from) && from->extra.size <= LISTING_EXTRA_MAX;
+    entry->kind = from->kind;
+    entry->op = from->op;
+    entry->attributes = from->attributes;
+    blob_unref(&entry->extra);
+    entry->extra = entry->certain && from->extra.size > 0 ? blob_copy(from->extra) : NULL;
+}
+
+/* The inverse of entry_set(), for an entry that was certain. */
+static struct listing entry_listing(const struct entry *entry)
+{
+    return (struct listing){.kind = entry->kind,
+                            .op = entry->op,
+                            .plain = entry->extra == NULL,
+                            .attributes = entry->attributes,
+                            .extra = blob_slice(entry->extra)};
+}
+
 static void directory_free(struct dir_cache *names, struct directory *directory)
 {
-    MAP_VALUES (struct entry, entry, &directory->entries)
+    MAP_VALUES (struct entry, entry, &directory->entries) {
         record_drop(names, entry);
+        blob_unref(&entry->extra);
+    }
     names->entries -= directory->entries.count;
     list_remove(&directory->link);
     map_remove(&names->directories, directory->key);
@@ -210,7 +234,7 @@ bool dir_cache_get(const struct core *core, struct slice key, struct listing *re
     const struct entry *entry = certain_entry(core, key);
     if (entry == NULL)
         return false;
-    *ret = (struct listing){.kind = entry->kind, .op = entry->op, .attributes = entry->attributes};
+    *ret = entry_listing(entry);
     return true;
 }
 
@@ -431,10 +455,7 @@ void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice direc
     struct entry *to = entry_get(core, known, entry->name);
     counter_of(core, directory)->now.read++;
     if (!to->put)
-        *to = (struct entry){.certain = certain,
-                             .kind = entry->kind,
-                             .op = entry->op,
-                             .attributes = entry->attributes};
+        entry_set(to, entry, certain);
 }
 
 void dir_cache_renewal_end(struct core *core, uint64_t listing, struct slice directory,
@@ -498,7 +519,7 @@ bool dir_cache_put_previous(const struct core *core, uint64_t listing, struct sl
         directory != NULL ? map_get(&directory->entries, key_name(key)) : NULL;
     if (entry == NULL || !entry->was_certain || entry->absent || entry->concurrent)
         return false;
-    *ret = (struct listing){.kind = entry->kind, .op = entry->op, .attributes = entry->attributes};
+    *ret = entry_listing(entry);
     return true;
 }
 
@@ -513,11 +534,8 @@ void dir_cache_put_end(struct core *core, uint64_t listing, struct slice key,
     if (to == NULL || --to->puts > 0)
         return;
     if (entry != NULL && to->was_leased && !to->concurrent && (to->was_certain || all)) {
-        to->certain = true;
-        to->kind = entry->kind;
-        to->op = entry->op;
-        to->attributes = entry->attributes;
-        if (record != NULL)
+        entry_set(to, entry, true);
+        if (to->certain && record != NULL)
             record_keep(core->names, to, record);
     }
     to->concurrent = to->was_certain = false;

@@ -13,8 +13,8 @@ void dir_cache_free(struct dir_cache *names);
 
 /* Whether the cache proves that the key is absent and has no recent tombstone. */
 bool dir_cache_is_absent(const struct core *core, struct slice key);
-/* Returns true if the key's entry is cached, with its kind, op and attributes in *ret. The kind is
- * TOYSTORE_TOMBSTONE for a deleted entry. */
+/* Returns true if the key's entry is cached, with its kind, op, attributes and extra in *ret. The
+ * kind is TOYSTORE_TOMBSTONE for a deleted entry. The extra is valid until the cache changes. */
 bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret);
 /* Returns the encoded record of that entry, with its value, if this node has put it and still has
  * it. Otherwise returns NULL. The blob is borrowed. */

@@ -360,9 +360,11 @@ bool key_cache_put_previous(const struct core *core, const struct key_cache_put 
         return false;
     if (put->stood.size > 0)
         return record_decode(arena, put->stood, ret) == 0;
-    *ret = (struct record){
-        .has_register = true,
-        .reg.version = {.kind = listing.kind, .op = listing.op, .attributes = listing.attributes}};
+    *ret = (struct record){.has_register = true,
+                           .reg.version = {.kind = listing.kind,
+                                           .op = listing.op,
+                                           .attributes = listing.attributes,
+                                           .extra = arena_copy(arena, listing.extra)}};
     return true;
 }
 

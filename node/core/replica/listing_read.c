@@ -79,6 +79,8 @@ static int compare_entries(const void *left, const void *right)
 static void add_entry(struct listing_read *read, struct listing entry)
 {
     entry.name = arena_copy(&read->arena, entry.name);
+    if (entry.extra.size > 0)
+        entry.extra = arena_copy(&read->arena, entry.extra);
     buf_append(&read->entries, &entry, sizeof entry);
 }
 

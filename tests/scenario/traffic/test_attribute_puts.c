@@ -5,6 +5,7 @@
 #include "../witness/witnessed.h"
 
 #include "rules/content_version.h"
+#include "rules/listing.h"
 
 enum { SIZE = 20000, LEASES_END_MS = 3000, LATE_MS = 200, LIMIT_MS = 30000 };
 
@@ -146,6 +147,98 @@ static void the_cached_listing_shows_the_change_but_no_data(void **state)
     assert_int_equal(result->versions[0].attributes.size, SIZE);
     assert_true(shows(cluster_get(node, "f"), text));
     assert_true(mounted_file_has(mount, "f", text));
+}
+
+/* Returns true if a lookup of "f" is answered from the listing. It must have the stored extra. */
+static bool is_listed_with_extra(void)
+{
+    struct blob *extra = blob_copy(slice_public(stored("f").extra));
+    struct toystore_request stat = {.type = TOYSTORE_STAT, .key = bytes_text("f")};
+    const struct toystore_result *result = cluster_call(node, &stat);
+    assert_int_not_equal(extra->size, 0);
+    assert_true(slice_equal(slice_public(result->versions[0].extra), blob_slice(extra)));
+    blob_unref(&extra);
+    return result->more;
+}
+
+static void a_renamed_file_keeps_its_history_but_is_no_longer_a_copy(void **state)
+{
+    enum { COPY_OF_SIZE = 20, MARK_SIZE = 21 }; /* see memory_of_names.c */
+    static const uint8_t no_version[COPY_OF_SIZE];
+    (void)state;
+    start(3);
+    assert_int_equal(mounted_rename(other, "f", "f~"), 0);
+    mounted_create(other, "new", text);
+    assert_int_equal(mounted_rename(other, "new", "f"), 0);
+    struct blob *expected = blob_copy(slice_public(stored("f").extra));
+    assert_true(expected->size > 1 + MARK_SIZE); /* it has a forwarding pointer too */
+    uint8_t *copy_of = expected->data + expected->size - MARK_SIZE;
+    assert_memory_not_equal(copy_of, no_version, COPY_OF_SIZE);
+    memset(copy_of, 0, COPY_OF_SIZE);
+    cluster_run_ms(LEASES_END_MS);
+    list_root();
+    assert_true(is_listed_with_extra());
+    assert_in_range(chmod_bytes(0600), 0, SIZE / 10);
+    assert_true(is_listed_with_extra());
+    assert_file("f", text, 0600);
+    assert_true(slice_equal(slice_public(stored("f").extra), blob_slice(expected)));
+    blob_unref(&expected);
+}
+
+static void put_with_extra(size_t size)
+{
+    struct toystore_request put = put_request_of("f", text);
+    put.change = TOYSTORE_SET;
+    put.kind = TOYSTORE_FILE;
+    put.extra = (struct toystore_bytes){text, size};
+    assert_int_equal(cluster_call(other_node, &put)->status, TOYSTORE_OK);
+    cluster_run_ms(LEASES_END_MS);
+    list_root();
+}
+
+static void a_lookup_reads_an_extra_that_the_listing_lacks(void **state)
+{
+    (void)state;
+    start(3);
+    put_with_extra(LISTING_EXTRA_MAX);
+    assert_true(is_listed_with_extra());
+    put_with_extra(LISTING_EXTRA_MAX + 1);
+    assert_false(is_listed_with_extra());
+}
+
+static void the_cached_extra_outlasts_a_put_that_keeps_it(void **state)
+{
+    (void)state;
+    start(3);
+    put_with_extra(10);
+    struct toystore_op over = stored("f").op;
+    struct toystore_request put = attribute_put(&over, 0600);
+    assert_int_equal(cluster_call(node, &put)->status, TOYSTORE_OK);
+    assert_true(is_listed_with_extra());
+}
+
+static void a_symlink_is_not_read_and_keeps_its_target(void **state)
+{
+    const struct fs_caller root = {.pid = 5};
+    (void)state;
+    start(3);
+    change.has_ended = false;
+    fs_symlink(mounted_fs(other), FS_ROOT, "link", "target", root, change_on_done, NULL);
+    cluster_run_until(&change.has_ended, LIMIT_MS);
+    cluster_run_ms(LEASES_END_MS);
+    list_root();
+    uint64_t link = mounted_node(mount, "link");
+    change.has_ended = false;
+    cluster_sent(METHOD_LEASE);
+    fs_setattr(mounted_fs(mount), link, 0, &(struct stat){.st_uid = 7}, FS_SET_UID, root,
+               change_on_done, NULL);
+    cluster_run_until(&change.has_ended, LIMIT_MS);
+    assert_int_equal(change.answer.error, 0);
+    assert_int_equal(change.answer.attr.st_size, strlen("target"));
+    assert_int_equal(cluster_sent(METHOD_LEASE), 0);
+    assert_int_equal(stored("link").kind, TOYSTORE_SYMLINK);
+    assert_int_equal(stored("link").attributes.uid, 7);
+    assert_true(slice_equal(slice_public(stored("link").value), slice_str("target")));
 }
 
 static void an_older_cluster_gets_the_whole_file(void **state)
@@ -320,13 +413,12 @@ static void a_malformed_put_is_refused(void **state)
     (void)state;
     start(3);
     struct toystore_op over = stored("f").op;
-    struct toystore_request puts[4];
+    struct toystore_request puts[3];
     for (size_t i = 0; i < ARRAY_COUNT(puts); i++)
         puts[i] = attribute_put(&over, 0600);
     puts[0].condition = TOYSTORE_ALWAYS;
     puts[1].match_count = 0;
     puts[2].value = bytes_text("value");
-    puts[3].extra = bytes_text("extra");
     for (size_t i = 0; i < ARRAY_COUNT(puts); i++)
         assert_int_equal(cluster_call(node, &puts[i])->status, TOYSTORE_INVALID);
     assert_file("f", text, 0644);
@@ -336,20 +428,25 @@ static void a_malformed_put_is_refused(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(the_data_stays_at_the_replicas),
-                                       TEST(the_cached_listing_shows_the_change_but_no_data),
-                                       TEST(an_older_cluster_gets_the_whole_file),
-                                       TEST(a_removed_file_stays_removed),
-                                       TEST(a_renamed_file_does_not_return_to_its_old_name),
-                                       TEST(a_replacement_keeps_its_mode),
-                                       TEST(a_concurrent_write_is_kept),
-                                       TEST(a_concurrent_link_gets_the_change),
-                                       TEST(a_file_that_is_opened_meanwhile_shows_the_change),
-                                       TEST(a_retry_is_applied_once),
-                                       TEST(a_snapshot_keeps_the_old_mode),
-                                       TEST(a_sloppy_put_has_the_data_and_a_strict_one_fails),
-                                       TEST(a_corrupt_only_copy_does_not_become_an_empty_file),
-                                       TEST(a_full_witness_refuses_it_like_a_put_of_the_data),
-                                       TEST(a_malformed_put_is_refused)};
+    const struct CMUnitTest tests[] = {
+        TEST(the_data_stays_at_the_replicas),
+        TEST(the_cached_listing_shows_the_change_but_no_data),
+        TEST(a_renamed_file_keeps_its_history_but_is_no_longer_a_copy),
+        TEST(a_lookup_reads_an_extra_that_the_listing_lacks),
+        TEST(the_cached_extra_outlasts_a_put_that_keeps_it),
+        TEST(a_symlink_is_not_read_and_keeps_its_target),
+        TEST(an_older_cluster_gets_the_whole_file),
+        TEST(a_removed_file_stays_removed),
+        TEST(a_renamed_file_does_not_return_to_its_old_name),
+        TEST(a_replacement_keeps_its_mode),
+        TEST(a_concurrent_write_is_kept),
+        TEST(a_concurrent_link_gets_the_change),
+        TEST(a_file_that_is_opened_meanwhile_shows_the_change),
+        TEST(a_retry_is_applied_once),
+        TEST(a_snapshot_keeps_the_old_mode),
+        TEST(a_sloppy_put_has_the_data_and_a_strict_one_fails),
+        TEST(a_corrupt_only_copy_does_not_become_an_empty_file),
+        TEST(a_full_witness_refuses_it_like_a_put_of_the_data),
+        TEST(a_malformed_put_is_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,6 +55,7 @@ make_inputs || die "the inputs cannot be made"
 start_counted_cluster
 age_cluster "$(host 1)" "$work/m" 2000 || die "the tombstones are not collected"
 mkdir "$work/m/created" && extract old "$work/m/chmod" && extract old "$work/m/tar" &&
+    rsync -a "$in/old/" "$work/m/renamed" && cp -rs "$in/old" "$work/m/links" &&
     "${git[@]}" clone -q "file://$in/git" "$work/m/git" || die "the trees cannot be written"
 ts 1 snapshot old >/dev/null && umount "$work/m" || die "no snapshot is taken"
 [ -s "$work/syncs" ] || die "the counter misses syncs"
@@ -75,6 +76,14 @@ at_most 140 waits
 at_most 50 syncs
 has_tree old "$m/chmod"
 [ "$(find "$m/chmod" -type f -perm -g+w | wc -l)" = $files ] || fail "chmod -R has missed files"
+measure "chmod -R after rsync" chmod -R go-rwx "$m/renamed"
+at_most 140 waits
+at_most 50 syncs
+has_tree old "$m/renamed"
+[ -z "$(find "$m/renamed" -perm /go+rwx)" ] || fail "$job has missed files"
+measure "chown -hR of symlinks" chown -hR "$(id -u)" "$m/links"
+at_most 140 waits
+has_tree old "$m/links"
 measure "tar x over a tree" extract changed "$m/tar"
 at_most 50 syncs
 has_tree changed "$m/tar"

@@ -432,9 +432,13 @@ static void note_answer(struct core *core, const struct coord_get *get)
 
 static void answer_listed(struct core *core, struct coord_get *get, const struct listing *listing)
 {
+    struct slice extra = listing->extra;
+    if (extra.size > 0) /* the caller's callback may change the cache */
+        extra = arena_copy(&get->call.tally.arena, extra);
     struct toystore_version version = {.op = op_to_public(listing->op),
                                        .kind = (enum toystore_kind)listing->kind,
-                                       .attributes = listing->attributes};
+                                       .attributes = listing->attributes,
+                                       .extra = slice_to_public(extra)};
     struct toystore_result result = {.status = TOYSTORE_OK, .op = version.op};
     result.more = listing->kind != TOYSTORE_DIRECTORY && listing->kind != TOYSTORE_REFERENCE;
     result.versions = &version;

@@ -18,32 +18,42 @@ struct stream {
     bool omits_deleted;
     struct cursor cursor;
     uint32_t left;
-    struct lease_item item; /* the next one */
+    struct lease_extra_item item; /* the next one */
     bool live;
     bool says; /* an owner, and has the name that was taken last */
 };
 
-static int item_compare(const struct lease_item *a, const struct lease_item *b)
+static int item_compare(const struct lease_extra_item *a, const struct lease_extra_item *b)
 {
     int order = compare_u64(a->cookie, b->cookie);
     return order ? order : slice_compare(a->name, b->name);
 }
 
-/* What was asked for without leases may come from an older version, and says less. */
-static bool item_read(const struct coord_list *list, struct cursor *cursor, struct lease_item *ret)
+/* Reads an item of any release. The fields that an older one does not send stay zero. */
+static bool item_read(const struct coord_list *list, struct cursor *cursor,
+                      struct lease_extra_item *ret)
 {
-    struct list_item item;
-    if (list->names != 0)
-        return lease_item_read(cursor, ret);
-    if (!list_item_read(cursor, &item))
+    const struct cursor start = *cursor;
+    struct lease_item item = {0};
+    struct list_item first;
+    if (list->names != 0) {
+        if (lease_extra_item_read(cursor, ret))
+            return true;
+        *cursor = start;
+        if (!lease_item_read(cursor, &item))
+            return false;
+        *cursor = start;
+    }
+    if (!list_item_read(cursor, &first))
         return false;
-    *ret = (struct lease_item){.cookie = item.cookie,
-                               .name = item.name,
-                               .kind = item.kind,
-                               .op = item.op,
-                               .ballot = item.ballot,
-                               .sloppy = item.sloppy,
-                               .attributes = item.attributes};
+    *ret = (struct lease_extra_item){.cookie = first.cookie,
+                                     .name = first.name,
+                                     .kind = first.kind,
+                                     .op = first.op,
+                                     .ballot = first.ballot,
+                                     .sloppy = first.sloppy,
+                                     .attributes = first.attributes,
+                                     .plain = item.plain};
     return true;
 }
 
@@ -55,7 +65,7 @@ static void advance(const struct coord_list *list, struct stream *stream)
 }
 
 /* Where the first member that has more stopped: beyond it nothing is known of that member. */
-static bool find_horizon(const struct coord_list *list, struct lease_item *ret)
+static bool find_horizon(const struct coord_list *list, struct lease_extra_item *ret)
 {
     bool any = false;
     for (size_t i = 0; i < list->member_count; i++) {
@@ -63,12 +73,12 @@ static bool find_horizon(const struct coord_list *list, struct lease_item *ret)
         if (!list->members[i].frame || !reply->more)
             continue;
         struct cursor cursor = cursor_of(reply->entries.items);
-        struct lease_item last = {0}, item;
+        struct lease_extra_item last = {0}, item;
         for (uint32_t k = 0; k < reply->entries.count && item_read(list, &cursor, &item); k++)
             last = item;
         if (list->members[i].last_name.size > 0)
-            last = (struct lease_item){.cookie = list->members[i].last_cookie,
-                                       .name = list->members[i].last_name};
+            last = (struct lease_extra_item){.cookie = list->members[i].last_cookie,
+                                             .name = list->members[i].last_name};
         if (!any || item_compare(&last, ret) < 0)
             *ret = last;
         any = true;
@@ -76,15 +86,15 @@ static bool find_horizon(const struct coord_list *list, struct lease_item *ret)
     return any;
 }
 
-static uint32_t listed_partition(struct core *core, const struct coord_list *list, struct slice listed,
-                             struct buf *key)
+static uint32_t listed_partition(struct core *core, const struct coord_list *list,
+                                 struct slice listed, struct buf *key)
 {
     key->size = 0;
     list_append_key(key, list, listed);
     return view_partition_of(core, buf_slice(key));
 }
 
-static void add_entry(struct coord_list *list, const struct lease_item *item,
+static void add_entry(struct coord_list *list, const struct lease_extra_item *item,
                       enum list_doubt doubt)
 {
     if (list->entry_count == list->entry_capacity) {
@@ -125,14 +135,18 @@ static struct stream *open_streams(struct coord_list *list, size_t *ret_count)
 
 /* For the gets to come: also what is gone, and what only one of them has. */
 static void tell_name(struct core *core, const struct coord_list *list,
-                      const struct lease_item *item, bool certain)
+                      const struct lease_extra_item *item, bool certain)
 {
-    struct listing entry = {.name = item->name, .kind = (uint8_t)item->kind, .op = item->op};
-    entry.attributes = item->attributes;
+    struct listing entry = {.name = item->name,
+                            .kind = (uint8_t)item->kind,
+                            .op = item->op,
+                            .plain = item->plain,
+                            .attributes = item->attributes,
+                            .extra = item->extra};
     dir_cache_add_entry(core, list->names, list->directory, &entry, certain);
 }
 
-static bool items_equal(const struct lease_item *a, const struct lease_item *b)
+static bool items_equal(const struct lease_extra_item *a, const struct lease_extra_item *b)
 {
     return ballot_compare(&a->ballot, &b->ballot) == 0 && op_id_equal(&a->op, &b->op) &&
            a->kind == b->kind && !a->sloppy && !b->sloppy &&
@@ -167,7 +181,7 @@ static bool may_be_deleted(const struct coord_list *list, uint32_t partition,
 
 /* The next name in order with the best entry for it; false: no more. */
 static bool next_name(struct core *core, struct coord_list *list, struct stream *streams,
-                      size_t count, struct buf *key, struct lease_item *ret,
+                      size_t count, struct buf *key, struct lease_extra_item *ret,
                       enum list_doubt *ret_doubt)
 {
     const struct stream *first = NULL;
@@ -176,7 +190,7 @@ static bool next_name(struct core *core, struct coord_list *list, struct stream 
             first = &streams[i];
     if (!first)
         return false;
-    struct lease_item at = first->item, best = {0};
+    struct lease_extra_item at = first->item, best = {0};
     uint32_t partition = listed_partition(core, list, at.name, key);
     bool any = false, siblings = false, alike = true;
     for (size_t i = 0; i < count; i++) {
@@ -184,7 +198,7 @@ static bool next_name(struct core *core, struct coord_list *list, struct stream 
         stream->says = false;
         if (!stream->live || item_compare(&stream->item, &at) != 0)
             continue;
-        const struct lease_item *item = &stream->item;
+        const struct lease_extra_item *item = &stream->item;
         if (list_says(stream->reply, partition)) { /* else no owner of it any more */
             stream->says = true;
             siblings = siblings || item->sloppy;
@@ -202,33 +216,32 @@ static bool next_name(struct core *core, struct coord_list *list, struct stream 
     best.sloppy = siblings;
     *ret = best;
     /* Sorted entries have no ballot, by which to tell the newer one. */
-    bool is_disputed = best.kind != TOYSTORE_TOMBSTONE &&
-                       ((list->purpose == LIST_SORTED && !alike) ||
-                        may_be_deleted(list, partition, streams, count));
+    bool is_disputed =
+        best.kind != TOYSTORE_TOMBSTONE && ((list->purpose == LIST_SORTED && !alike) ||
+                                            may_be_deleted(list, partition, streams, count));
     *ret_doubt = siblings ? DOUBT_SIBLINGS : is_disputed ? DOUBT_DELETION : DOUBT_NOTHING;
     if (list->names != 0)
         tell_name(core, list, ret,
-                  any && alike && !siblings && best.plain &&
-                      quorum_says(list, partition, streams, count, true));
+                  any && alike && !siblings && quorum_says(list, partition, streams, count, true));
     return true;
 }
 
 /* Entries whose cookies differ in their lower bits only are never torn apart: a caller goes on
  * after the upper bits of the last one (wire/client.h). */
-static bool is_beside_last(const struct coord_list *list, const struct lease_item *item)
+static bool is_beside_last(const struct coord_list *list, const struct lease_extra_item *item)
 {
     return list->purpose != LIST_SORTED && list->entry_count > 0 &&
            page_of_cookie(list->entries[list->entry_count - 1].cookie) ==
                page_of_cookie(item->cookie);
 }
 
-static bool page_full(const struct coord_list *list, const struct lease_item *next)
+static bool page_full(const struct coord_list *list, const struct lease_extra_item *next)
 {
     return list->entry_count >= list->limit && !is_beside_last(list, next);
 }
 
 /* Nothing is known of what follows the horizon: what it may belong to is left for the next page. */
-static void drop_beside(struct coord_list *list, struct lease_item *horizon)
+static void drop_beside(struct coord_list *list, struct lease_extra_item *horizon)
 {
     if (!is_beside_last(list, horizon))
         return;
@@ -240,7 +253,7 @@ static void drop_beside(struct coord_list *list, struct lease_item *horizon)
 
 static void read_page(struct core *core, struct coord_list *list)
 {
-    struct lease_item horizon = {0}, item, before = {0};
+    struct lease_extra_item horizon = {0}, item, before = {0};
     bool bounded = find_horizon(list, &horizon), full = false;
     size_t count;
     struct stream *streams = open_streams(list, &count);

@@ -53,23 +53,26 @@ static void serve_on_page(struct core *core, uint64_t handle, const struct listi
     struct list_serve *serve = pool_get(&core->coord->list_serves, handle);
     struct buf items = {0};
     struct list_bounded_reply found = {.more = page->has_more,
-                                    .granted = serve->serial != 0,
-                                    .serial = serve->serial,
-                                    .omits_deleted = page->omits_deleted};
+                                       .granted = serve->serial != 0,
+                                       .serial = serve->serial,
+                                       .omits_deleted = page->omits_deleted};
     if (page->stop != NULL) {
         found.last_cookie = page->stop->cookie;
         found.last_name = page->stop->name;
     }
     for (size_t i = 0; i < page->count; i++) {
         const struct listing *listing = &page->entries[i];
-        lease_item_encode(&items, &(struct lease_item){.cookie = listing->cookie,
-                                                       .name = listing->name,
-                                                       .kind = listing->kind,
-                                                       .op = listing->op,
-                                                       .ballot = listing->ballot,
-                                                       .sloppy = listing->sloppy,
-                                                       .attributes = listing->attributes,
-                                                       .plain = listing->plain});
+        struct lease_extra_item item = {.cookie = listing->cookie,
+                                        .name = listing->name,
+                                        .kind = listing->kind,
+                                        .op = listing->op,
+                                        .ballot = listing->ballot,
+                                        .sloppy = listing->sloppy,
+                                        .attributes = listing->attributes,
+                                        .plain = listing->plain};
+        if (found.granted) /* only a lease holder has a use for it */
+            item.extra = listing->extra;
+        lease_extra_item_encode(&items, &item);
         found.entries.count++;
     }
     struct blob *bitmap = own_partitions(core);
