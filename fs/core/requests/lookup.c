@@ -37,7 +37,7 @@ struct lookup {
  *
  *   COMMITTED   this mount has just renamed a directory from or to this name
  *   PINNED      this mount is renaming the file; the name is read again afterwards
- *   PUBLISH     a new local file and a stored entry have the same name
+ *   PUBLISH     a new local file is being stored, or a stored entry has the same name
  *   FIRST_NAME  this thread has just found the file at another name, which is read again
  *   OLD_NAME    this mount knows the inline file under another name, which is read again
  *   PARENT      the name is missing, so its directory may have been removed, or be in the trash
@@ -45,7 +45,7 @@ struct lookup {
 #define STATE(name) LOOKUP_##name
 #define TO(name)    (1u << LOOKUP_##name)
 #define LOOKUP_STATES(S)                                                                           \
-    S(NEW, NULL, TO(READ) | TO(COMMITTED) | TO(END))                                               \
+    S(NEW, NULL, TO(READ) | TO(COMMITTED) | TO(PUBLISH) | TO(END))                                 \
     S(COMMITTED, NULL, TO(READ) | TO(ABSENT) | TO(END))                                            \
     S(READ, lookup_read,                                                                           \
       TO(FOUND) | TO(READ) | TO(PINNED) | TO(PUBLISH) | TO(FIRST_NAME) | TO(OLD_NAME) |            \
@@ -424,6 +424,17 @@ static void lookup_on_rename_checked(void *arg, bool matches)
     }
 }
 
+/* Returns the content at the key if it is new and empty, and its entry is being put. A close does
+ * not wait for that put. A get that overlaps it may find the replicas in disagreement, and their
+ * repair would recall this mount's lease on the directory. */
+static struct content *empty_file_in_creation(const struct lookup *lookup)
+{
+    const struct inode *inode = inode_at(lookup->fs, lookup->key);
+    struct content *content = inode ? inode->content : NULL;
+    bool is_being_put = content && content->publication && !content->base.born;
+    return is_being_put && content->view.attributes.size == 0 ? content : NULL;
+}
+
 void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_caller caller,
                fs_done_fn *done, void *arg)
 {
@@ -463,11 +474,15 @@ void fs_lookup(struct fs *fs, uint64_t parent_id, const char *name, struct fs_ca
     lookup->whole = open_retry_of(fs, caller.pid) != NULL;
     inode = lookup->whole ? NULL : dirs_lookup(parent, key, caller.pid);
     const struct committed_name *decided = cached_committed_rename(lookup);
+    struct content *created = empty_file_in_creation(lookup);
     if (inode) {
         lookup_end(lookup, inode, 0);
     } else if (decided) {
         lookup_move(lookup, LOOKUP_COMMITTED);
         rename_committed_check(fs, decided, lookup_on_rename_checked, lookup);
+    } else if (created) {
+        lookup_move(lookup, LOOKUP_PUBLISH);
+        content_wait_published(created, lookup_on_woken, lookup);
     } else {
         lookup_move(lookup, LOOKUP_READ);
     }

@@ -337,6 +337,32 @@ static void they_do_not_bring_back_a_removed_file(void **state)
     assert_string_equal(cat(reader, "f"), "(none)");
 }
 
+static bool is_put(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_PUT;
+}
+
+/* unzip closes an empty file, and then sets its times by name. */
+static void a_lookup_does_not_read_during_the_put_of_a_new_empty_file(void **state)
+{
+    (void)state;
+    assert_int_equal(close_file(), 0);
+    fs_create(creator, FS_ROOT, "g", 0600, O_RDWR | O_CREAT | O_TRUNC, root, keep, NULL);
+    assert_int_equal(ended(), 0);
+    node = last.answer.node;
+    store.holds = is_put;
+    fs_release(creator, last.answer.handle, keep, NULL);
+    pump();
+    assert_false(list_empty(&store.held));
+    size_t requests = store.requests;
+    fs_lookup(creator, FS_ROOT, "g", root, keep, NULL);
+    pump();
+    assert_int_equal(store.requests, requests);
+    let_all_go();
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.answer.node, node);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -358,6 +384,7 @@ int main(void)
         TEST(the_close_repeats_a_failed_publication),
         TEST(the_close_reports_a_lost_change),
         TEST(a_loss_that_no_close_reports_is_recorded),
+        TEST(a_lookup_does_not_read_during_the_put_of_a_new_empty_file),
         TEST(they_do_not_bring_back_a_removed_file)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
