@@ -4,7 +4,9 @@
 #include <linux/fuse.h>
 #include <pthread.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -63,10 +65,21 @@ ssize_t writev(int fd, const struct iovec *pieces, int count)
     return syscall(SYS_writev, fd, pieces, count);
 }
 
+/* Each frame begins a piece. The mount also sends replies, for which it awaits nothing. */
+static bool has_request(const struct msghdr *message)
+{
+    static const uint8_t head[] = {0x94, 0}; /* of a MessagePack-RPC request */
+    for (size_t i = 0; i < message->msg_iovlen; i++)
+        if (message->msg_iov[i].iov_len >= sizeof head &&
+            memcmp(message->msg_iov[i].iov_base, head, sizeof head) == 0)
+            return true;
+    return false;
+}
+
 ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
 {
     pthread_mutex_lock(&lock);
-    if (message->msg_name == NULL) /* gossip has an address, as it uses datagrams */
+    if (message->msg_name == NULL && has_request(message)) /* gossip's datagrams have an address */
         has_sent = open_count > 0;
     pthread_mutex_unlock(&lock);
     return syscall(SYS_sendmsg, fd, message, flags);
