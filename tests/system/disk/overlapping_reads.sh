@@ -12,7 +12,7 @@ are_running() { table_reads running && (($(table_reads running) >= $1)); }
 watch_table_reads 1
 start_cluster 1
 for prefix in get- put- stop-; do load put "$prefix" || die "cannot store the keys"; done
-restart_uncached
+restart_uncached --handoff-interval 600000 # no scrub, whose reads would get some of the records cached
 ts 1 put cached value || die "put: status $?"
 
 for operation in get put; do
