@@ -85,6 +85,7 @@ static void names_come_and_go(void **state)
         assert_int_equal(count_by(b.fs), i + 2);
     }
     assert_int_equal(act_now(a.fs, ACT_LINK, "link7", "link8"), -EEXIST);
+    assert_int_equal(count_by(b.fs), 301);
     assert_in_range(listed().count, 2, 1 + FILE_BUCKETS_MAX);
     assert_int_equal(act_now(a.fs, ACT_RENAME, "link0", "b"), 0);
     assert_int_equal(act_now(a.fs, ACT_RENAME, "a", "link0"), 0);

@@ -160,15 +160,13 @@ static void create_bucket(struct bucket_op *bucket_op)
 
 /* ---- updating the bucket, then the file record ---- */
 
-/* The file record counts the bucket's names that are not in doubt. Adding a name lowers that number
- * if the name was there already, as when a rename is repeated. */
 static void change_on_bucket_updated(void *arg, int error, const struct links_record *record)
 {
     struct bucket_op *bucket_op = arg;
     enum links_change change = bucket_op->change;
     if (error == -ENOENT && change != LINKS_IN_DOUBT)
         create_bucket(bucket_op);
-    else if (error < 0 || record == NULL || (change == LINKS_ADD && record->more == 0))
+    else if (error < 0 || change == LINKS_ADD || record == NULL)
         bucket_op_end(bucket_op, error, NULL);
     else
         links_adjust_bucket_count(bucket_op->fs, &bucket_op->file, &bucket_op->bucket, record->more,

@@ -238,11 +238,14 @@ static void update_begin(struct update *update)
 
 /* ---- adding a name ---- */
 
+/* A name that is added again, as by a repeated rename or a link that will fail, stays sure in its
+ * bucket, because the file record goes on counting it. */
 static int edit_add(struct update *update, struct file_names *names)
 {
     update->version.attributes.ctime_ns = fs_wall_ns(update->fs);
     const struct file_name *listed = file_names_find(names, update->key);
-    update->more = listed && listed->sure ? -1 : 0;
+    if (is_bucket(&update->version.file) && listed && listed->sure)
+        return 0;
     int error = update->old_key.size > 0 ? file_names_add(names, update->old_key) : 0;
     return error < 0 ? error : file_names_add(names, update->key);
 }
