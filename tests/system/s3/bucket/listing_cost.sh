@@ -9,7 +9,8 @@ start_mount toy --seed "$(host 1)"
 wait_for 60 python3 "$here/scanned.py" "$(s3_address 1)" || die "listings do not use the index"
 python3 "$here/listing_cost.py" "$work/toy" "$(s3_address 1)" || fail "the cost of a page grows"
 
-# A row of the index and a record for each key. A prefetch would add the bucket's 600 entries.
+# A row of the index and a record for each key, which the database also reads ahead, with up to 256 more. A prefetch
+# would add the bucket's 600 entries.
 rows() { od -An -t u8 "$work/rows"; }
 umount "$work/toy"
 stop_node 1
@@ -20,4 +21,4 @@ wait_for 60 s3 1 GET '/bucket-40-0?max-keys=1' >/dev/null || die "node 1 does no
 before=$(rows)
 s3 1 GET '/bucket-200-0?max-keys=150' | grep -q '<Key>a-0149</Key>' || fail "no page after the restart"
 read_rows=$(($(rows) - before))
-((read_rows >= 300 && read_rows < 450)) || fail "a page of 150 keys reads $read_rows rows"
+((read_rows >= 300 && read_rows < 750)) || fail "a page of 150 keys reads $read_rows rows"
