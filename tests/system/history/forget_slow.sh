@@ -15,7 +15,7 @@ says 0 "" snapshot before
 for name in slow obstructed; do says 0 "" rm $name; done
 
 start_forget() { # PATH: node 1 cannot finish its compaction until the file "fault" is removed
-    echo "hang 1 .sst" >fault
+    echo "stall 1 .sst" >fault
     : >slept
     FAULTS_SLEPT=slept LD_PRELOAD=$faults env toystore --node "$(host 2)" history --forget "$1" 2>said &
     pid_of[forget]=$!

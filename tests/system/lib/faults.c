@@ -4,8 +4,9 @@
  * FAULTS_FILE   while this file exists, calls that its words name (read, write, sync) fail with
  *               the errno in it ("write 5"); with "delay 3000" each sync takes so many
  *               milliseconds longer. "all 5" fails all of these calls, "punch 95" fails
- *               fallocate, and "hang 1" blocks them all. A third word limits the fault to paths
- *               that contain it, and a fourth to vector reads of that byte ("read 5 /packs/ 8192").
+ *               fallocate, "hang 1" blocks them all, and "stall 1" all but reads. A third word
+ *               limits the fault to paths that contain it, and a fourth to vector reads of that
+ *               byte ("read 5 /packs/ 8192").
  *               "writeback 5" fails only a writer's syncs, as when the kernel has lost its pages.
  * FAULTS_POWER  when set, each file that was synced notes in its attribute user.synced how much
  *               of it that was: what a power loss would leave (power_loss.py)
@@ -127,7 +128,7 @@ static void pause_ms(int ms)
 static bool fails_at(const char *call, int fd, off_t offset, size_t size)
 {
     int saved = errno;
-    while (fault_of("hang", fd) != 0)
+    while (fault_of("hang", fd) != 0 || (strcmp(call, "read") != 0 && fault_of("stall", fd) != 0))
         pause_ms(10);
     int fault = fault_at(call, fd, offset, size);
     if (fault == 0)
