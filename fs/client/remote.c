@@ -85,7 +85,8 @@ static void call_answered(struct pending *pending, const struct frame *frame)
 
 /* Concurrent calls of the file layer read the same directories again and again, so equal gets share
  * one request for as long as none of its bytes has been sent. The node then reads the key after
- * each of them was submitted, so the result is as fresh as that of a request of its own. */
+ * each of them was submitted, so the result is as fresh as that of a request of its own. The same
+ * holds for the syncs of a new directory. */
 struct shared_get {
     struct get_reader {
         toystore_done_fn *done;
@@ -144,7 +145,7 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
         buf_free(&params);
         return -EINVAL;
     }
-    if (asked.type == TOYSTORE_GET) {
+    if (asked.type == TOYSTORE_GET || asked.type == TOYSTORE_SYNC) {
         struct shared_get *get = map_get(&remote->unsent_gets, buf_slice(&params));
         if (get != NULL) {
             shared_get_add(get, done, done_arg);

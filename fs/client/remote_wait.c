@@ -20,7 +20,8 @@ enum {
     ANSWER_WAIT_MS = FS_TIMEOUT_MS + 5000,
     /* The kernel of a frozen node still accepts small requests for a long time. */
     PROGRESS_BYTES_MIN = 32 << 10,
-    UNWIND_STEPS_MAX = 1 << 20
+    UNWIND_STEPS_MAX = 1 << 20,
+    IMMEDIATE_TIMERS_MAX = 256 /* in one round of the loop */
 };
 
 #define MS UINT64_C(1000000)
@@ -28,6 +29,7 @@ enum {
 struct later {
     struct list link;
     uint64_t id, at_ns;
+    bool is_immediate; /* it was set for 0 ms, so it is no timeout */
     void (*fire)(void *arg);
     void *arg;
 };
@@ -46,6 +48,7 @@ uint64_t remote_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void
     struct later *later = base_alloc(sizeof *later);
     later->id = ++remote->timers;
     later->at_ns = remote_now_ns(remote) + (ms * MS);
+    later->is_immediate = ms == 0;
     later->fire = fire;
     later->arg = fire_arg;
     list_push_back(&remote->timers_set, &later->link);
@@ -71,6 +74,14 @@ void remote_free_timers(struct remote *remote)
         free(container_of(list_pop_front(&remote->timers_set), struct later, link));
 }
 
+static void timer_run(struct later *later)
+{
+    struct later due = *later;
+    list_remove(&later->link);
+    free(later);
+    due.fire(due.arg);
+}
+
 /* Fires one timer that is due, and returns 0. Otherwise returns the milliseconds until the next. */
 static uint64_t fire_timer(struct remote *remote)
 {
@@ -83,13 +94,28 @@ static uint64_t fire_timer(struct remote *remote)
             wait_ms = min_u64(wait_ms, ((later->at_ns - now_ns) / MS) + 1);
             continue;
         }
-        list_remove(link);
-        struct later due = *later;
-        free(later);
-        due.fire(due.arg);
+        timer_run(later);
         return 0;
     }
     return wait_ms;
+}
+
+static struct later *first_immediate(struct remote *remote)
+{
+    LIST_ITEMS (struct later, later, &remote->timers_set, link)
+        if (later->is_immediate)
+            return later;
+    return NULL;
+}
+
+/* Fires the timers that only defer a callback, so that their requests are sent together. */
+static void fire_immediate(struct remote *remote, const bool *finished)
+{
+    struct later *later = NULL;
+    for (unsigned count = 0;
+         count < IMMEDIATE_TIMERS_MAX && !*finished && (later = first_immediate(remote)) != NULL;
+         count++)
+        timer_run(later);
 }
 
 /* ---- how long to wait ---- */
@@ -212,6 +238,8 @@ static bool run_once(struct remote *remote, const bool *finished,
 {
     uint64_t waited_ms = 0;
     uint64_t timer_ms = fire_timer(remote);
+    if (timer_ms == 0)
+        fire_immediate(remote, finished);
     if (*finished)
         return true;
     bool has_requests = !list_empty(&remote->pending);
