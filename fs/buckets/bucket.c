@@ -298,7 +298,8 @@ bool key_read_is_long(struct key_read *read)
     return read->list.error == -EFBIG;
 }
 
-int key_read_finish(struct key_read *read, struct saved_key *ret, struct toystore_op *ret_file)
+/* With `ret_file`, the history must come from versions_read_stored(). */
+static int finish_read(struct key_read *read, struct saved_key *ret, struct toystore_op *ret_file)
 {
     struct bucket *bucket = read->bucket;
     struct version_history *history = &read->history;
@@ -334,11 +335,16 @@ int key_read_finish(struct key_read *read, struct saved_key *ret, struct toystor
     return error;
 }
 
+int key_read_finish(struct key_read *read, struct saved_key *ret)
+{
+    return finish_read(read, ret, NULL);
+}
+
 int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,
                     struct toystore_op *ret_file)
 {
-    struct key_read read;
+    struct key_read read = {.bucket = bucket, .key = key};
     struct toystore_op file;
-    key_read_start(&read, bucket, key);
-    return key_read_finish(&read, ret, ret_file != NULL ? ret_file : &file);
+    versions_read_stored(bucket->node, key, &read.history, read_on_list, &read);
+    return finish_read(&read, ret, ret_file != NULL ? ret_file : &file);
 }

@@ -71,9 +71,9 @@ struct key_read {
 void key_read_start(struct key_read *ret, struct bucket *bucket, const char *key);
 /* Returns true if the key has so many versions that only key_read_finish() will read them. */
 bool key_read_is_long(struct key_read *read);
-/* Waits for the rest, and gives the results of bucket_read_key(). Without `ret_file`, *ret does not
- * say of which version the visible file is a copy. */
-int key_read_finish(struct key_read *read, struct saved_key *ret, struct toystore_op *ret_file);
+/* Waits for the rest, and gives the results of bucket_read_key(), except that *ret does not say of
+ * which version the visible file is a copy. */
+int key_read_finish(struct key_read *read, struct saved_key *ret);
 
 /* Opens the data of a version, and leaves the file in bucket->call. -ENOENT: it has been deleted.
  */

@@ -144,7 +144,7 @@ bool key_import_read(struct key_import *key)
     struct import *import = key->import;
     if (key->state != KEY_READING)
         return key->state == KEY_READ;
-    int error = key_read_finish(&key->read, &key->own, NULL);
+    int error = key_read_finish(&key->read, &key->own);
     saved_key_index(&key->own, &key->own_by_id);
     if (error == 0 && key->own.count > 0)
         error = read_clock(import);
@@ -394,7 +394,8 @@ void key_import_send(struct key_import *key)
     versions_change(bucket->node, key->wanted->key,
                     &(struct versions_change){.action = VERSIONS_IMPORT_MANY,
                                               .imports = key->queue,
-                                              .import_count = kept},
+                                              .import_count = kept,
+                                              .expects_no_list = key->own_by_id.count == 0},
                     NULL, reply_store, &key->reply);
 }
 

@@ -6,14 +6,21 @@
 
 enum { TIE_ATTEMPTS_MAX = 5 };
 
-/* Returns true if a file with `attr` has the size and mtime of the source's visible file; any write
- * would have changed the mtime. */
-static bool is_shown_file(const struct saved_key *wanted, const struct stat *attr)
+/* Returns the size and mtime of the source's visible file; any write would have changed the mtime.
+ */
+static struct tied_file shown_file(const struct saved_key *wanted)
 {
     const struct saved_version *current = &wanted->versions[saved_key_current(wanted)];
-    return S_ISREG(attr->st_mode) && (uint64_t)attr->st_size == current->version.size &&
-           saved_time_ns(attr->st_mtim) ==
-               (wanted->is_shown ? wanted->shown_mtime_ns : current->mtime_ns);
+    return (struct tied_file){.size = current->version.size,
+                              .mtime_ns =
+                                  wanted->is_shown ? wanted->shown_mtime_ns : current->mtime_ns};
+}
+
+static bool is_shown_file(const struct saved_key *wanted, const struct stat *attr)
+{
+    struct tied_file shown = shown_file(wanted);
+    return S_ISREG(attr->st_mode) && (uint64_t)attr->st_size == shown.size &&
+           saved_time_ns(attr->st_mtim) == shown.mtime_ns;
 }
 
 static struct vfs_path visible_path(const struct key_import *key)
@@ -76,24 +83,13 @@ static const struct version_id *current_id(const struct key_import *key)
 
 /* A file with several names may be several keys. Their ties would overwrite each other's stamps
  * (vfs/versions/stamps.c), so they are left to key_import_end(). */
-static void tie_on_found(void *arg, const struct vfs_result *found)
-{
-    struct key_import *key = arg;
-    if (found->error < 0 && found->error != -ENOENT && found->error != -ENOTDIR)
-        reply_store(&key->reply, found);
-    else if (found->error < 0 || !is_shown_file(key->wanted, &found->attr))
-        reply_store(&key->reply, &(struct vfs_result){0});
-    else if (found->attr.st_nlink > 1 && !key->ties_alone)
-        reply_store(&key->reply, &(struct vfs_result){.error = -ECANCELED, .why = ""});
-    else
-        versions_tie(key->import->bucket.node, key->wanted->key, current_id(key), found->version,
-                     reply_store, &key->reply);
-}
-
 static void tie_start(struct key_import *key)
 {
+    struct tied_file file = shown_file(key->wanted);
+    file.may_have_links = key->ties_alone;
     key->call = CALL_TIE;
-    vfs_stat(vfs_of(key->import->bucket.node), visible_path(key), tie_on_found, key);
+    versions_tie(key->import->bucket.node, key->wanted->key, current_id(key), file, reply_store,
+                 &key->reply);
 }
 
 bool key_import_tie(struct key_import *key)

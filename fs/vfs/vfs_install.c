@@ -111,8 +111,10 @@ static int check_target(const struct install *install)
 
 static void install_on_found_installed(void *arg, int error, const struct links_record *record)
 {
+    struct install *install = arg;
     (void)record;
-    install_end_try(arg, error == -ENOENT ? -EAGAIN : error);
+    install->base.call.result.version = vfs_content(install->file)->base.record_op;
+    install_end_try(install, error == -ENOENT ? -EAGAIN : error);
 }
 
 static void install_on_cleared(void *arg, const struct fs_answer *answer)
@@ -200,8 +202,12 @@ static void install_on_prepared(struct vfs_call *call)
 {
     struct install *install = install_of(call);
     int error = vfs_find_key(call);
+    bool is_new_name = install->base.placement.is_new_name;
+    install->base.placement.is_new_name = false; /* from this try on, it may have an entry */
     if (error < 0)
         install_end_try(install, error);
+    else if (is_new_name)
+        install_on_read(install, -ENOENT, &(struct seen){0});
     else
         dentry_stat(install->fs, call->key, 0, install_on_read, install);
 }

@@ -40,6 +40,7 @@ enum vfs_charge {
 struct vfs_placement {
     const char *mark;              /* of implicit directories; a string constant */
     bool exclusive;                /* -EEXIST if the name exists */
+    bool is_new_name;              /* it was never used, so the first try need not read it */
     struct toystore_op if_version; /* -ECANCELED unless the name has this version; none: any */
     /* Only VFS_SET_MTIME and VFS_SET_XATTRS_BELOW are allowed, or for a file VFS_SET_EXACTLY. */
     struct vfs_attributes attributes;
@@ -52,6 +53,8 @@ struct vfs_placement {
  * The file takes over the owner, mode, ACL and other extended attributes of a regular file that it
  * replaces, except for the privileges that a write removes. That file's other hard links keep it.
  * Otherwise owner, group, mode and ACL follow the directory, without execute bits.
+ *
+ * The result's `version` is the one that was installed.
  *
  * The file stays open. After -EEXIST or -ECANCELED the call may be repeated; otherwise only
  * vfs_close() is allowed. -EISDIR: the name is a directory, and not an empty implicit one.

@@ -18,11 +18,13 @@ static bool has_other_names(const struct install *install)
 static void install_succeed(struct install *install)
 {
     struct vfs_call *call = &install->base.call;
+    const struct published *base = &vfs_content(install->file)->base;
     if (install->base.placement.charge != VFS_CHARGE_NOTHING)
         quotas_count(install->fs, vfs_node_prefix(call->dir), 1, vfs_stored(install->file));
     parent_changed(install->fs, call->key, fs_wall_ns(install->fs));
     vfs_confirmed_changed(&install->base, call->dir);
     call->result.created = target_is_absent(&install->target);
+    call->result.version = base->born ? base->record_op : install->put;
     install_end_try(install, 0);
 }
 

@@ -319,6 +319,13 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
 bool content_limit_log(struct content *content, waitq_fn *go, void *arg);
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
+/* A twin number (rules/annex.h) for the reference that a promotion puts. It is left out if another
+ * client has changed the file, so that the reference replaces another version than `over`. */
+struct promotion_twin {
+    uint64_t number;
+    struct toystore_op over;
+    bool is_put; /* set by the publication */
+};
 struct publish_options {
     bool as_record; /* promote the file to a file record, which it then keeps */
     bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */
@@ -326,6 +333,7 @@ struct publish_options {
     bool durable;   /* make the puts durable, which saves a separate sync */
     /* A key that a promotion lists beside the file's name, in doubt; borrowed. May be empty. */
     struct slice further_name;
+    struct promotion_twin *twin; /* borrowed; may be NULL */
 };
 /* Publishes the logged changes like content_publish(), with `options`. They apply to all puts of
  * the file until `done` is called. */

@@ -87,6 +87,8 @@ struct publish_options publish_options_of(const struct content *content)
         all.durable = all.durable || request->options.durable;
         if (all.further_name.size == 0)
             all.further_name = request->options.further_name;
+        if (all.twin == NULL)
+            all.twin = request->options.twin;
     }
     return all;
 }

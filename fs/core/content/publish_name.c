@@ -37,6 +37,18 @@ static void name_on_late_confirmed(void *arg, int error, const struct links_reco
     publish_end(publication, error == -ENOENT ? -EIO : error);
 }
 
+/* Returns the twin number that the entry gets, or NULL. A base that has names was loaded from
+ * another client's record. */
+static struct promotion_twin *twin_of(const struct publication *publication)
+{
+    const struct published *base = &publication->content->base;
+    struct promotion_twin *twin = publish_options_of(publication->content).twin;
+    return twin != NULL && publication->state == PUBLISH_REFERENCE && base->name_count == 0 &&
+                   op_equal(&base->name_op, &twin->over)
+               ? twin
+               : NULL;
+}
+
 static void name_on_put(void *arg, const struct toystore_result *result)
 {
     struct publication *publication = arg;
@@ -58,6 +70,8 @@ static void name_on_put(void *arg, const struct toystore_result *result)
     publish_stands(publication, publication->content->key, result);
     if (publication->state == PUBLISH_REFERENCE)
         leftovers_end_name(publication->fs, &publication->content->file, slice_of(NULL, 0), true);
+    if (twin_of(publication) != NULL)
+        twin_of(publication)->is_put = true;
     base->name_op = result->op;
     blob_unref(&base->extra);
     base->extra = publication->extra;
@@ -114,6 +128,8 @@ void publish_name(struct publication *publication)
         .extra = bytes_of(blob_slice(publication->extra)),
     };
     request.attributes.file = content->file;
+    if (twin_of(publication) != NULL)
+        request.attributes.rdev = twin_of(publication)->number;
     publish_durably(publication, &request);
     fs_submit(publication->fs, &request, name_on_put, publication);
 }

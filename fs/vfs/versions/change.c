@@ -320,22 +320,16 @@ static void versioning_on_read(struct key_state *key, int error)
         decide_plan(op);
 }
 
-/* Imports need the visible file only to resolve the intent of another kind of change. */
-static void versioning_on_list_read(struct key_state *key, int error)
-{
-    enum intent_kind kind = key->list.intent.kind;
-    if (error == 0 && kind != INTENT_NONE && kind != INTENT_IMPORTS)
-        key_state_read(key, versioning_on_read);
-    else
-        versioning_on_read(key, error);
-}
-
 static void versioning_read(struct versioning *op)
 {
-    if (op->change.action == VERSIONS_IMPORT_MANY)
-        key_state_read_list(&op->key, versioning_on_list_read);
-    else
+    bool assumes_no_list = op->change.expects_no_list;
+    op->change.expects_no_list = false;
+    if (op->change.action != VERSIONS_IMPORT_MANY)
         key_state_read(&op->key, versioning_on_read);
+    else if (assumes_no_list)
+        key_state_assume_no_list(&op->key, versioning_on_read);
+    else
+        key_state_read_stored(&op->key, versioning_on_read);
 }
 
 /* ---- the entry point ---- */

@@ -35,7 +35,7 @@
     S(CLONE, versioning_clone, TO(INTEND) | RETRIES)                                               \
     S(INTEND, versioning_intend, TO(SWAP) | TO(FILL) | RETRIES)                                    \
     S(SWAP, versioning_swap, TO(STAMP) | RETRIES)                                                  \
-    S(FILL, versioning_fill, RETRIES)                                                              \
+    S(FILL, versioning_fill, TO(RESOLVE) | RETRIES)                                                \
     S(STAMP, versioning_stamp_file, RETRIES)                                                       \
     S(STORE, versioning_store, TO(RESOLVE) | RETRIES)                                              \
     S(RESOLVE, versioning_resolve, RETRIES)                                                        \

@@ -26,8 +26,10 @@ static void fill_count_down(struct versioning *op)
 {
     if (--op->fillings > 0)
         return;
+    /* The list is as INTEND has put it, or else RESOLVE loses its compare-and-swap. */
     op->progress = INTENT_SWAPPED;
-    versioning_enter(op, VERSIONING_READ);
+    op->has_happened = true;
+    versioning_enter(op, VERSIONING_RESOLVE);
 }
 
 static void fill_on_installed(void *arg, const struct vfs_result *result)
@@ -59,6 +61,7 @@ static void fill_on_annex(struct key_state *key, int error)
         struct vfs_placement placement =
             versioning_placement(op, import->attributes, &import->version);
         placement.charge = VFS_CHARGE_ADDS;
+        placement.is_new_name = true;
         *filling = (struct filling){op, import};
         op->fillings++;
         vfs_install(import->file,

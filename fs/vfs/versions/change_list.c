@@ -51,6 +51,8 @@ static void write_end(void *arg, const struct vfs_result *result)
 {
     struct versioning *op = arg;
     bool lost_race = result->error == -ECANCELED || result->error == -EEXIST;
+    if (result->error == 0 && op->list_file != NULL)
+        op->key.list_version = result->version;
     vfs_close(op->list_file);
     op->list_file = NULL;
     op->written(&op->key, lost_race ? VFS_AGAIN : key_state_note(&op->key, result));

@@ -82,14 +82,23 @@ static void file_on_stat(void *arg, const struct vfs_result *found)
         state->file_attributes = vfs_inode(found->node)->seen.attributes;
     /* The copy of the newest version has been the visible file since the list was read. */
     const struct list_entry *newest = version_list_stored(&state->list, NULL);
-    if (state->list.intent.kind == INTENT_NONE && newest &&
-        op_equal(&newest->version.identity, &state->file.identity))
+    bool is_consistent = state->list.intent.kind == INTENT_NONE && newest &&
+                         op_equal(&newest->version.identity, &state->file.identity);
+    if (is_consistent || state->phase == READ_LIST_ONCE)
         state->read(state, 0);
     else
         list_read(state);
 }
 
 /* ---- the list ---- */
+
+static bool needs_file(const struct key_state *state)
+{
+    enum intent_kind intent = state->list.intent.kind;
+    if (state->phase == READ_LIST_STORED)
+        return intent != INTENT_NONE && intent != INTENT_IMPORTS;
+    return state->phase != READ_LIST_ONLY;
+}
 
 static void list_take(struct key_state *state, struct toystore_op version, struct slice value)
 {
@@ -103,10 +112,11 @@ static void list_take(struct key_state *state, struct toystore_op version, struc
     state->list_version = version;
     if (!version_list_decode(value, &state->list)) {
         state->read(state, key_state_note(state, &malformed));
-    } else if (state->phase == READ_LIST_ONLY) {
+    } else if (!needs_file(state)) {
         state->read(state, 0);
     } else {
-        state->phase = READ_LIST_AGAIN;
+        if (state->phase != READ_LIST_ONCE)
+            state->phase = READ_LIST_AGAIN;
         vfs_stat(state->call.vfs, state->call.path, file_on_stat, state);
     }
 }
@@ -175,20 +185,39 @@ static void list_read(struct key_state *state)
         versions_tree(state->call.path.at, list_on_annex, state);
 }
 
-void key_state_read(struct key_state *state, key_step_fn *done)
+static void read_start(struct key_state *state, enum key_read_phase phase, key_step_fn *done)
 {
-    state->phase = READ_LIST_FIRST;
+    state->phase = phase;
     state->read = done;
     state->reads = 0;
     list_read(state);
 }
 
+void key_state_read(struct key_state *state, key_step_fn *done)
+{
+    read_start(state, READ_LIST_FIRST, done);
+}
+
 void key_state_read_list(struct key_state *state, key_step_fn *done)
+{
+    read_start(state, READ_LIST_ONLY, done);
+}
+
+void key_state_read_stored(struct key_state *state, key_step_fn *done)
+{
+    read_start(state, READ_LIST_STORED, done);
+}
+
+void key_state_read_once(struct key_state *state, key_step_fn *done)
+{
+    read_start(state, READ_LIST_ONCE, done);
+}
+
+void key_state_assume_no_list(struct key_state *state, key_step_fn *done)
 {
     state->phase = READ_LIST_ONLY;
     state->read = done;
-    state->reads = 0;
-    list_read(state);
+    list_take(state, (struct toystore_op){0}, slice_of(NULL, 0));
 }
 
 void versions_tree(struct vfs_node *bucket, vfs_done_fn *done, void *arg)

@@ -39,8 +39,9 @@ static void stored_start(struct vfs_call *call)
 
 static void stored_start_short(struct vfs_call *call)
 {
-    container_of(call, struct key_state, call)->refuses_long_list = true;
-    stored_start(call);
+    struct key_state *state = container_of(call, struct key_state, call);
+    state->refuses_long_list = true;
+    key_state_read_stored(state, stored_on_read);
 }
 
 static void history_read(struct vfs_node *bucket, const char *key, struct version_history *ret,

@@ -7,6 +7,7 @@
 #include "vfs/versions/key_state.h"
 
 #include "base/hash.h"
+#include "fs/core/chunks/firm.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/annex.h"
 
@@ -71,10 +72,10 @@ static void stamp_on_set(void *arg, int error)
     state->stamped(state, error == -ESTALE || error == -ENOENT ? -ECANCELED : error);
 }
 
-void key_state_stamp(struct key_state *state, const struct object_version *version,
-                     key_step_fn *done)
+static struct change stamp_change(const struct key_state *state,
+                                  const struct object_version *version)
 {
-    struct inode *inode = vfs_inode(state->file_node);
+    const struct inode *inode = vfs_inode(state->file_node);
     const char *key = state->call.path.text;
     struct toystore_op bucket = bucket_id(state->call.path.at);
     char name[NAME_SIZE] = XATTR_VERSION;
@@ -87,14 +88,94 @@ void key_state_stamp(struct key_state *state, const struct object_version *versi
         name_further_stamp(bucket, key, first, name);
     version_stamp_encode(
         &(struct version_stamp){version->id, version->identity, bucket, slice_str(key)}, &value);
+    return (struct change){.type = CHANGE_XATTR,
+                           .name = blob_copy(slice_str(name)),
+                           .value = buf_take(&value),
+                           .set = IF_UNWRITTEN,
+                           .attributes = state->file_attributes};
+}
+
+void key_state_stamp(struct key_state *state, const struct object_version *version,
+                     key_step_fn *done)
+{
+    struct change change = stamp_change(state, version);
     state->stamped = done;
-    inode_change(inode,
-                 &(struct change){.type = CHANGE_XATTR,
-                                  .name = blob_copy(slice_str(name)),
-                                  .value = buf_take(&value),
-                                  .set = IF_UNWRITTEN,
-                                  .attributes = state->file_attributes},
-                 1, false, 0, stamp_on_set, state);
+    inode_change(vfs_inode(state->file_node), &change, 1, false, 0, stamp_on_set, state);
+}
+
+/* ---- the stamp and the twin number of an inline file ---- */
+
+struct promotion {
+    struct key_state *state;
+    const struct object_version *version;
+    struct content *content; /* a reference */
+    struct promotion_twin twin;
+};
+
+static void promote_end(void *arg, int outcome)
+{
+    struct promotion *promotion = arg;
+    content_unref(promotion->content);
+    stamp_on_set(promotion->state, outcome);
+}
+
+static void promote_on_synced(void *arg, int error)
+{
+    promote_end(arg, error < 0 ? -ETIMEDOUT : 0);
+}
+
+static void promote_on_published(void *arg, int error)
+{
+    struct promotion *promotion = arg;
+    const struct content *content = promotion->content;
+    const struct published *base = &content->base;
+    if (error < 0 || content_is_unlinked(content)) {
+        promote_end(promotion, error < 0 ? error : -ESTALE);
+        return;
+    }
+    if (!promotion->twin.is_put) {
+        promote_end(promotion, VFS_AGAIN);
+        return;
+    }
+    struct firm *firm = firm_new(content->fs); /* it sends nothing if both puts were durable */
+    firm_record(firm, &content->file, base->record_op);
+    firm_name(firm, content->key, base->name_op);
+    firm_sync(firm, promote_on_synced, promotion);
+}
+
+static void promote_on_loaded(void *arg, int error)
+{
+    struct promotion *promotion = arg;
+    if (error < 0) {
+        promote_end(promotion, error);
+        return;
+    }
+    struct change change = stamp_change(promotion->state, promotion->version);
+    struct publish_options options = {.majority = true, .durable = true, .twin = &promotion->twin};
+    change.awaited = true;
+    content_change(promotion->content, change);
+    content_publish_with(promotion->content, options, promote_on_published, promotion);
+}
+
+bool key_state_may_promote(const struct key_state *state)
+{
+    const struct inode *inode = vfs_inode(state->file_node);
+    return inode->seen.kind == TOYSTORE_FILE && inode->seen.value != NULL && !inode->seen.sibling &&
+           inode->content == NULL;
+}
+
+void key_state_promote(struct key_state *state, const struct object_version *version,
+                       key_step_fn *done)
+{
+    struct inode *inode = vfs_inode(state->file_node);
+    struct promotion *promotion = arena_alloc(&state->call.arena, sizeof *promotion);
+    assert(key_state_may_promote(state));
+    uint64_t twin =
+        version_twin(slice_str(state->call.path.text), op_from_public(version->identity));
+    *promotion = (struct promotion){
+        state, version, inode_content(inode), {.number = twin, .over = inode->seen.op}};
+    state->stamped = done;
+    content_revalidate(promotion->content, &inode->seen, false, promote_on_loaded, promotion);
 }
 
 /* ---- the twin number ---- */

@@ -99,8 +99,8 @@ void versions_read(struct vfs_node *bucket, const char *key, struct version_hist
  * that file is a copy of the first one. */
 void versions_read_stored(struct vfs_node *bucket, const char *key, struct version_history *ret,
                           vfs_done_fn *done, void *arg);
-/* Like versions_read_stored(), but fails with -EFBIG if the list has over VFS_SMALL_MAX bytes, so
- * that many keys can be read at once in bounded memory. */
+/* Like versions_read_stored(), for reading many keys at once: `file_version` and `file_identity`
+ * are unspecified, and a list of over VFS_SMALL_MAX bytes gives -EFBIG, which bounds the memory. */
 void versions_read_stored_short(struct vfs_node *bucket, const char *key,
                                 struct version_history *ret, vfs_done_fn *done, void *arg);
 const struct object_version *version_history_find(const struct version_history *history,
@@ -231,6 +231,7 @@ struct versions_change {
     /* For VERSIONS_IMPORT_MANY, preferably the oldest first. All of it must last until `done`. */
     struct version_import *imports;
     size_t import_count;
+    bool expects_no_list; /* saves a read if the key has no versions; otherwise costs a retry */
 
     /* Conditions on the version that is deleted or changed; else -ECANCELED. */
     struct toystore_op if_identity; /* none: any */
@@ -257,11 +258,18 @@ struct versions_change {
 void versions_change(struct vfs_node *bucket, const char *key, const struct versions_change *change,
                      struct object_version *ret, vfs_done_fn *done, void *arg);
 
+/* The visible file whose contents the caller knows to be those of a version. */
+struct tied_file {
+    uint64_t size;
+    int64_t mtime_ns;
+    bool may_have_links; /* no tie of another of its names runs at the same time */
+};
+
 /* Marks the file at `key` as a copy of the S3 object's stored version `id`, which S3 then shows as
- * the current one. The file keeps its FILEID and mtime. The caller guarantees that the contents are
- * equal while the file has `if_version`. -ECANCELED: the file has another version, or `id` is gone.
- */
+ * the current one. The file keeps its FILEID and mtime. Succeeds without a change if `key` has no
+ * regular file with that size and mtime. -ECANCELED: the file has changed meanwhile or has other
+ * names, or `id` is gone. */
 void versions_tie(struct vfs_node *bucket, const char *key, const struct version_id *id,
-                  struct toystore_op if_version, vfs_done_fn *done, void *arg);
+                  struct tied_file file, vfs_done_fn *done, void *arg);
 
 #endif

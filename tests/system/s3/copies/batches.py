@@ -1,6 +1,7 @@
 """See batches.sh."""
 
 import itertools
+import json
 import os
 import subprocess
 
@@ -32,6 +33,18 @@ def restore_until(archive, target, is_due, act):
         messages = process.communicate(file.read())[1]
     proxy.on_round = None
     return process.returncode, messages.decode()
+
+
+def usage(bucket):
+    return json.loads(bucket.site.run("du", bucket.name, "--json"))
+
+
+def after_call(kind, part, count):
+    """Returns a test for the round with the count-th such request after the first read of the lists."""
+    def test(_):
+        calls = itertools.dropwhile(lambda call: b"/lists-" not in call[1], proxy.calls)
+        return sum(call[0] == kind and part(call[1]) for call in calls) >= count
+    return test
 
 
 def is_filling():
@@ -79,6 +92,40 @@ far.run("check")
 far.run("restore", "source.tar", "raced")
 listed = [version for _, version, _, _ in raced.listed()]
 assert newest[0] in listed and [v for v in listed if v not in (newest[0], "null")] == [v[1] for v in source.listed()]
+
+# ---- a key with one version: the file and its version count once, also after a kill in the tie
+single = make_bucket("single")
+only = single.put("a", "only")
+near.run("backup", "single.tar", "single")
+steps = {"opened": after_call("gets", lambda key: key.endswith(b"/a"), 1),
+         "read": after_call("gets", lambda key: key.endswith(b"/a"), 2),
+         "recorded": after_call("puts", lambda key: b"/files/" in key, 2),
+         "tied": after_call("puts", lambda key: key.endswith(b"/a"), 1)}
+far.run("restore", "single.tar", "whole")
+assert usage(Bucket(far, "whole")) == usage(single)
+for step, is_due in steps.items():
+    copy = Bucket(far, f"killed-{step}")
+    assert restore_until("single.tar", copy.name, is_due, subprocess.Popen.kill)[0] < 0
+    far.run("restore", "single.tar", copy.name)
+    equal(copy, single)
+    assert usage(copy) == usage(single), step
+
+# ---- an S3 writer replaces or locks that file in each of those steps
+for step, is_due in steps.items():
+    raced, newest = Bucket(far, f"replaced-{step}"), []
+    status, messages = restore_until("single.tar", raced.name, is_due, lambda _: newest.append(raced.put("a", "new")))
+    assert status == 0 or step == "tied", messages  # there, the restore finds its file's record deleted
+    assert raced.s3("GET", "a").expect(200).body == b"new"
+    assert raced.s3("GET", "a", {"versionId": newest[0]}).expect(200).body == b"new"
+    assert raced.s3("GET", "a", {"versionId": only}).expect(200).body == b"only"
+    held = Bucket(far, f"held-{step}")
+    status, messages = restore_until("single.tar", held.name, is_due,
+                                     lambda _: held.hold("a", held.listed()[0][1], "ON"))
+    assert status == 0, messages
+    assert sum(("x-amz-object-lock-legal-hold", "ON") in version[3][4] for version in held.state()) == 1
+    assert held.listed() == single.listed() + (step != "tied") * [("a", "null", "Version", "false")]
+    assert usage(held)["files"] == len(held.listed()), step
+far.run("check")
 
 # ---- one version of a batch fails, and the others are stored
 mixed = make_bucket("mixed")

@@ -1,6 +1,7 @@
 """Hard links and object versions take at most three times the serial waits of plain files."""
 
 import os
+import re
 import subprocess
 import sys
 
@@ -52,9 +53,16 @@ for name, per_key, kinds in ("keys", 1, ["rounds"]), ("versions", 20, ["rounds",
     add_versions(source, per_key)
     near.run("backup", "full.tar", name, "--index", f"{name}.index")
     counted.run("restore", "full.tar", name)
+    calls = proxy.calls
     counts = take_counts(name)
     require(name, counts, *kinds)
     assert per_key == 1 or counts["gets"] <= FACTOR_MAX * plain["gets"], "equal gets are not shared"
+    if name == "keys":
+        # All keys of the first batch try to create the two annexes and the directory of the lists.
+        puts = [key for kind, key in calls if kind == "puts" and not re.search(b"/lists-|/versions-|/top$", key)]
+        assert len(puts) < 7.5 * COUNT, f"{len(puts)} puts: the twin number has one of its own"
+        assert counts["gets"] < 10.5 * COUNT, "a key is read again"
+        assert counts["syncs"] < COUNT / 10, "each key has a sync of its own"
     if name == "versions":
         near.mirror(name, counted, "mirrored")
         require("mirror", take_counts("mirror"), "rounds")

@@ -53,12 +53,13 @@ class Lockstep:
 
     def __init__(self, outside, inside):
         self.counts, self.inside = collections.Counter(), inside
+        self.calls = []  # the kind and key of each request that is counted
         self.on_round = None  # is called with the counts, before the replies are delivered
         self.listener = socket.create_server((outside, RPC_PORT))
         threading.Thread(target=self.accept, daemon=True).start()
 
     def take_counts(self):
-        counts, self.counts = self.counts, collections.Counter()
+        counts, self.counts, self.calls = self.counts, collections.Counter(), []
         return counts
 
     def accept(self):
@@ -69,7 +70,9 @@ class Lockstep:
         _, _, method, parameters = request
         self.counts["requests"] += 1
         if method == b"Call":
-            self.counts[CALL_TYPES.get(parameters[0], "others")] += 1
+            kind = CALL_TYPES.get(parameters[0], "others")
+            self.counts[kind] += 1
+            self.calls.append((kind, bytes(parameters[1])))
 
     def serve(self, client):
         requests, replies, held, unanswered = bytearray(), bytearray(), bytearray(), 0
