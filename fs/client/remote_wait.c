@@ -102,6 +102,7 @@ static uint64_t fire_timer(struct remote *remote)
 
 static struct later *first_immediate(struct remote *remote)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): timer_run() unlinks a timer before it frees it */
     LIST_ITEMS (struct later, later, &remote->timers_set, link)
         if (later->is_immediate)
             return later;
