@@ -29,7 +29,9 @@ enum {
     VFS_FOLLOW_PARENTS = 1, /* follow symbolic links before the last component; else -ENOTDIR */
     VFS_FOLLOW_LAST = 2,    /* follow a symbolic link in the last component */
     VFS_FOLLOW = VFS_FOLLOW_PARENTS | VFS_FOLLOW_LAST,
-    VFS_MAKE_PARENTS = 4 /* create missing directories before the last component, like mkdir -p */
+    VFS_MAKE_PARENTS = 4, /* create missing directories before the last component, like mkdir -p */
+    /* A hint for vfs_create() with VFS_REPLACE: read the name only if it turns out to be taken. */
+    VFS_LIKELY_FREE = 8
 };
 
 /* Resolves like openat2(2) with RESOLVE_BENEATH: ".." or a symbolic link that would leave `at`, and
@@ -233,7 +235,8 @@ struct vfs_condition {
 
 /* Opens a new regular file at `path`, or new contents for one, for vfs_write(). Other clients see
  * nothing of it before vfs_commit(), and then all of it. `condition` may be NULL, and must be NULL
- * unless `existing` is VFS_OVERWRITE. */
+ * unless `existing` is VFS_OVERWRITE. With VFS_REPLACE and VFS_QUOTAS_COUNT, only the commit reads
+ * the name. */
 void vfs_create(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                 const struct vfs_condition *condition, vfs_done_fn *done, void *arg);
 /* Writes `data` at `offset` of a file that is open for writing. Ranges that are never written are

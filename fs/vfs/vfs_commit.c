@@ -1,6 +1,7 @@
 /* vfs_commit(): checks that the path of a written file (vfs_write.c) still leads to it,
  * applies the attributes, and then publishes the file, or links an unnamed one into place. */
 #include "fs/core/chunks/reclaim.h"
+#include "fs/core/inodes/trash_check.h"
 #include "vfs/vfs_priv.h"
 
 struct commit_call {
@@ -86,6 +87,24 @@ static void commit_look_again(struct vfs_call *call)
     vfs_walk(call, 0, commit_place);
 }
 
+static void commit_on_trash_checked(void *arg, int error)
+{
+    (void)error;
+    commit_place(arg);
+}
+
+/* Links an unnamed file into place. A name that is taken unexpectedly restarts the call. The lookup
+ * of a free name checks that its directory is not in the trash, so that check remains. */
+static void commit_link(struct vfs_call *call)
+{
+    enum old_state old_state = commit_of(call)->file->old_state;
+    if (old_state == OLD_UNREAD)
+        commit_look_again(call);
+    else if (old_state == OLD_READ ||
+             !trash_check_wait(vfs_inode(call->dir), commit_on_trash_checked, call))
+        commit_place(call);
+}
+
 static void commit_on_applied(struct vfs_call *call, int error)
 {
     struct vfs_file *file = commit_of(call)->file;
@@ -104,7 +123,7 @@ static void commit_on_applied(struct vfs_call *call, int error)
         vfs_node_set(&call->path.at, vfs_node_ref(file->dir));
         vfs_node_set(&call->dir, vfs_node_ref(file->dir));
         vfs_node_set(&call->node, vfs_node_ref(file->old));
-        commit_place(call);
+        commit_link(call);
     }
 }
 

@@ -78,6 +78,7 @@ struct vfs_file {
     char *name;            /* NULL: the file is open for reading */
     struct vfs_node *old;  /* the name's node at the start; may be NULL */
     struct toystore_op id; /* FILEID, if this vfs creates the file */
+    enum old_state { OLD_READ, OLD_UNREAD, OLD_LIKELY_NONE } old_state;
     enum vfs_existing existing;
     struct vfs_condition condition;
     uint64_t written, allowance; /* bytes so far; most that quotas allow */

@@ -42,6 +42,7 @@ struct create_call {
     enum vfs_existing existing;
     struct vfs_condition condition;
     const struct slice *over_corrupt; /* see vfs_create_or_repair() */
+    enum old_state old_state;
     uint64_t allowance;
     struct vfs_node *opened; /* a reference */
 };
@@ -86,6 +87,7 @@ static void create_on_opened(void *arg, const struct fs_answer *answer)
     file->dir = vfs_node_ref(call->dir);
     file->name = base_string(slice_str(call->name));
     file->old = vfs_node_ref(call->node);
+    file->old_state = create->old_state;
     file->id = handle->made ? content->file : (struct toystore_op){0};
     file->existing = create->existing;
     file->condition = create->condition;
@@ -149,7 +151,9 @@ static void create_start(struct vfs_call *call)
     struct create_call *create = create_of(call);
     bool blind = create->existing == VFS_OVERWRITE && !vfs_is_conditional(&create->condition);
     quotas_expire(call->vfs->fs);
-    vfs_walk(call, (blind ? VFS_WALK_BLIND : 0U) | (create->over_corrupt ? VFS_WALK_CORRUPT : 0U),
+    vfs_walk(call,
+             (blind ? VFS_WALK_BLIND : 0U) | (create->over_corrupt ? VFS_WALK_CORRUPT : 0U) |
+                 (create->old_state != OLD_READ ? VFS_WALK_PARENT : 0U),
              create_on_walked);
 }
 
@@ -172,6 +176,9 @@ void vfs_create_or_repair(struct vfs *vfs, struct vfs_path path, enum vfs_existi
     vfs_call_init(&create->call, &kind, vfs, path, done, arg);
     create->existing = existing;
     create->over_corrupt = over_corrupt;
+    /* Before its commit, a replacement needs the old file only for vfs_quota_allowance(). */
+    if (existing == VFS_REPLACE && vfs->config.quotas == VFS_QUOTAS_COUNT && over_corrupt == NULL)
+        create->old_state = (path.flags & VFS_LIKELY_FREE) ? OLD_LIKELY_NONE : OLD_UNREAD;
     if (condition && vfs_is_conditional(condition)) {
         assert(existing == VFS_OVERWRITE && over_corrupt == NULL);
         create->condition = *condition;
