@@ -1,9 +1,10 @@
 /* Creates the members of an archive in the store; see extract.h.
  *
  * Commits of regular files and hard links overlap, because each one waits for round trips and disk
- * syncs. They are always for different names in one directory, and none replaces the target of a
- * link that is in progress. A link whose target is being committed starts after that commit. So
- * the result is that of the archive's order. Every other member waits until they have ended.
+ * syncs. They go on during later members, also in other directories. A member first waits for all
+ * commits if its path has to be looked up, or if it is at or above the name or the link target of
+ * one. That comparison uses real paths, because a symbolic link gives a file several. A link whose
+ * target is being committed starts after that commit. So the result is that of the archive's order.
  *
  * Links start in groups, whose requests then travel together and share disk syncs. */
 #include "backup/extract.h"
@@ -128,12 +129,23 @@ static struct commit *commit_at(struct extraction *extraction, uint64_t number)
     return &extraction->commits[number % COMMITS_MAX];
 }
 
+/* Like store_io_wait(), but judges a failure by the time of the whole call: during an outage,
+ * overlapping calls fail together, and only the first wait would be slow. */
+static int wait_for_commit(struct store_io *io, struct commit *commit)
+{
+    if (!store_io_run(io, &commit->reply.done))
+        return store_io_wait(io, &commit->reply);
+    store_io_note_reply(io, &commit->reply,
+                        store_io_now_ms(io) - (commit->ended_ms - commit->began_ms));
+    return commit->reply.error;
+}
+
 static void finish_oldest_commit(struct extraction *extraction)
 {
     struct commit *commit = commit_at(extraction, extraction->commits_ended++);
     if (commit->waits > 0)
         waitq_wake(&extraction->queued_links, 0);
-    if (store_io_wait(extraction->io, &commit->reply) < 0) {
+    if (wait_for_commit(extraction->io, commit) < 0) {
         record_failure(extraction, commit->path, S_IFREG, commit->reply.why);
     } else {
         record_success(extraction, commit->path, &commit->reply);
@@ -145,7 +157,8 @@ static void finish_oldest_commit(struct extraction *extraction)
     reply_clear(&commit->reply);
     vfs_node_unref(commit->parent);
     vfs_node_unref(commit->target_parent);
-    free(commit->target_name);
+    free(commit->real_target);
+    free(commit->real_path);
     free(commit->path);
 }
 
@@ -156,29 +169,37 @@ static void finish_commits(struct extraction *extraction)
     job_forget_target_parent(extraction); /* the next member may change its path */
 }
 
-/* Returns true if a member at `path` may be created while the commits are in progress. */
-static bool is_independent(struct extraction *extraction, const char *path)
+/* Returns true if a commit in progress creates or links to a name at or below `real_path`. */
+static bool has_commits_within(struct extraction *extraction, const char *real_path)
 {
-    if (extraction->commits_ended == extraction->commits_started)
-        return false;
-    const char *name = path_last_name(path);
-    const char *first = commit_at(extraction, extraction->commits_ended)->path;
-    if (!slice_equal(path_parent(path), path_parent(first)))
-        return false;
     for (uint64_t i = extraction->commits_ended; i < extraction->commits_started; i++) {
         const struct commit *other = commit_at(extraction, i);
-        if (strcmp(name, other->path + (name - path)) == 0 ||
-            (other->is_beside_target && strcmp(name, other->target_name) == 0))
-            return false;
+        if (path_is_within(other->real_path, real_path) ||
+            (other->real_target != NULL && path_is_within(other->real_target, real_path)))
+            return true;
     }
-    return !path_map_has(&extraction->deletions, path); /* see job_make_way() */
+    return false;
 }
 
-/* Waits until the commit of `member` may start, and returns its zeroed slot. */
-static struct commit *prepare_commit(struct extraction *extraction, const struct member *member)
+/* Like job_begin(), and waits for the commits that must precede the member. */
+static int begin_in_order(struct job *job, struct extraction *extraction,
+                          const struct member *member)
 {
-    if (!is_independent(extraction, member->path))
+    if (!job_has_open_parent(extraction, member->path) ||
+        path_map_has(&extraction->deletions, member->path)) /* see job_make_way() */
         finish_commits(extraction);
+    int error = job_begin(job, extraction, member);
+    if (error < 0 || has_commits_within(extraction, job->real_path))
+        finish_commits(extraction);
+    const char *target_parent = extraction->target_parent.real_path;
+    if (error == 0 && target_parent != NULL && path_is_within(target_parent, job->real_path))
+        job_forget_target_parent(extraction);
+    return error;
+}
+
+/* Waits for room for another commit, and returns its zeroed slot. */
+static struct commit *prepare_commit(struct extraction *extraction)
+{
     while (extraction->commits_started - extraction->commits_ended == COMMITS_MAX ||
            extraction->large_commits == LARGE_COMMITS_MAX)
         finish_oldest_commit(extraction);
@@ -187,9 +208,25 @@ static struct commit *prepare_commit(struct extraction *extraction, const struct
     return commit;
 }
 
+static void add_commit(struct commit *commit, const struct job *job)
+{
+    commit->path = base_string(slice_str(job->member->path));
+    commit->real_path = base_string(slice_str(job->real_path));
+    commit->extraction->commits_started++;
+}
+
+static void note_running(struct commit *commit)
+{
+    commit->began_ms = store_io_now_ms(commit->extraction->io);
+    commit->extraction->running_commits++;
+}
+
 static void commit_on_done(void *arg, const struct vfs_result *result)
 {
     struct commit *commit = arg;
+    commit->ended_ms = store_io_now_ms(commit->extraction->io);
+    commit->extraction->running_commits--;
+    commit->extraction->has_event = true;
     reply_store(&commit->reply, result);
     waitq_wake(&commit->links, result->error);
 }
@@ -197,20 +234,43 @@ static void commit_on_done(void *arg, const struct vfs_result *result)
 static void extract_regular_file(struct extraction *extraction, struct tar_reader *reader,
                                  const struct member *member)
 {
-    struct commit *commit = prepare_commit(extraction, member);
+    struct commit *commit = prepare_commit(extraction);
     struct job job;
-    int error = job_begin(&job, extraction, member);
+    int error = begin_in_order(&job, extraction, member);
     if (error == 0)
         error = job_start_regular_file(&job, reader, commit_on_done, commit);
     if (error == 0) {
-        commit->path = base_string(slice_str(member->path));
-        extraction->commits_started++;
+        add_commit(commit, &job);
+        note_running(commit);
         commit->is_large = member->attr.st_size > VFS_SMALL_MAX;
         extraction->large_commits += commit->is_large;
     } else {
         record_job(&job, error);
     }
     job_free(&job);
+}
+
+struct input {
+    struct extraction *extraction;
+    bool is_readable;
+};
+
+static void input_on_readable(void *arg)
+{
+    struct input *input = arg;
+    input->is_readable = input->extraction->has_event = true;
+}
+
+void extraction_await_input(void *arg, int fd)
+{
+    struct extraction *extraction = arg;
+    struct input input = {.extraction = extraction};
+    const struct remote_source source = {fd, input_on_readable, &input};
+    while (!input.is_readable && extraction->running_commits > 0 &&
+           !store_io_failed(extraction->io)) {
+        extraction->has_event = false;
+        store_io_run_with(extraction->io, &extraction->has_event, &source);
+    }
 }
 
 /* ---- hard links ---- */
@@ -233,19 +293,21 @@ static void link_on_waited(void *arg, int error)
         link->target_error = error;
     if (--link->waits > 0)
         return;
+    note_running(link);
     if (link->target_error < 0)
         commit_on_done(link, &(struct vfs_result){.error = -ECANCELED, .why = target_failed});
     else
-        vfs_link(extraction->io->vfs, (struct vfs_path){link->target_parent, link->target_name, 0},
+        vfs_link(extraction->io->vfs,
+                 (struct vfs_path){link->target_parent, path_last_name(link->real_target), 0},
                  (struct vfs_path){link->parent, path_last_name(link->path), 0},
                  extraction->existing, link_on_done, link);
 }
 
-/* Returns the commit in progress that creates the name `name`, or NULL. */
-static struct commit *find_commit(struct extraction *extraction, const char *name)
+/* Returns the commit in progress that creates `real_path` or a name above it, or NULL. */
+static struct commit *find_commit(struct extraction *extraction, const char *real_path)
 {
     for (uint64_t i = extraction->commits_started; i-- > extraction->commits_ended;)
-        if (strcmp(path_last_name(commit_at(extraction, i)->path), name) == 0)
+        if (path_is_within(real_path, commit_at(extraction, i)->real_path))
             return commit_at(extraction, i);
     return NULL;
 }
@@ -254,15 +316,19 @@ static struct commit *find_commit(struct extraction *extraction, const char *nam
 static int locate_target(struct job *job, struct commit *link, struct commit **ret_target)
 {
     struct extraction *extraction = job->extraction;
+    const struct open_directory *parent = &extraction->target_parent;
     const char *target = job->member->target;
-    int error = job_find_target_parent(job, 0, &link->target_parent);
-    if (error == -ENOTDIR || error == -ENOENT) { /* a commit may change a symbolic link there */
-        finish_commits(extraction);
-        error = job_find_target_parent(job, VFS_FOLLOW, &link->target_parent);
+    int error = job_find_target_parent(job, 0);
+    if (error == -ENOTDIR || error == -ENOENT ||
+        (error == 0 && find_commit(extraction, parent->real_path) != NULL)) {
+        finish_commits(extraction); /* they may change that path */
+        error = job_find_target_parent(job, VFS_FOLLOW);
     }
-    link->is_beside_target = error == 0 && slice_equal(vfs_node_prefix(link->target_parent),
-                                                       vfs_node_prefix(job->path.at));
-    *ret_target = link->is_beside_target ? find_commit(extraction, path_last_name(target)) : NULL;
+    if (error == 0) {
+        link->target_parent = vfs_node_ref(parent->node);
+        link->real_target = path_join(parent->real_path, path_last_name(target));
+        *ret_target = find_commit(extraction, link->real_target);
+    }
     /* An older file of that name is not what the archive means. */
     if ((*ret_target == NULL && path_map_has(&extraction->failed, target)) ||
         job_obstacle_above(extraction, target) != NULL)
@@ -274,23 +340,22 @@ static int locate_target(struct job *job, struct commit *link, struct commit **r
 
 static void extract_hard_link(struct extraction *extraction, const struct member *member)
 {
-    struct commit *link = prepare_commit(extraction, member), *target = NULL;
+    struct commit *link = prepare_commit(extraction), *target = NULL;
     struct job job;
-    int error = job_begin(&job, extraction, member);
+    int error = begin_in_order(&job, extraction, member);
     if (error == 0)
         error = locate_target(&job, link, &target);
     if (error == 0)
         error = job_make_way(&job);
     if (error < 0) {
         vfs_node_unref(link->target_parent);
+        free(link->real_target);
         record_job(&job, error);
         job_free(&job);
         return;
     }
-    link->path = base_string(slice_str(member->path));
+    add_commit(link, &job);
     link->parent = vfs_node_ref(job.path.at);
-    link->target_name = base_string(slice_str(path_last_name(member->target)));
-    extraction->commits_started++;
     link->waits = 1;
     waitq_add(&extraction->queued_links, link_on_waited, link);
     if (target != NULL && target->reply.done) {
@@ -314,7 +379,7 @@ static void note_deletion(void *arg, const char *path)
 static void extract_other_file(struct extraction *extraction, const struct member *member)
 {
     struct job job;
-    int error = job_begin(&job, extraction, member);
+    int error = begin_in_order(&job, extraction, member);
     if (error == 0)
         error = member_is_directory(member) ? job_make_directory(&job, extraction->existing)
                                             : job_make_special(&job);
@@ -326,7 +391,9 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member)
 {
     bool is_regular = member->kind == MEMBER_FILE && S_ISREG(member->attr.st_mode);
-    if (!is_regular && member->kind != MEMBER_HARD_LINK)
+    /* With barriers, extract_access_limit() reads the target of a link. */
+    if (member->kind == MEMBER_HARD_LINK ? extraction->barriers_within.count > 0
+                                         : member->kind != MEMBER_FILE)
         finish_commits(extraction);
     if (member->kind == MEMBER_DELETION_LIST) {
         extraction->is_increment = true;
@@ -372,59 +439,84 @@ void extract_enclosing_directory(struct extraction *extraction, const struct mem
 
 /* ---- the end of an archive ---- */
 
-/* Sets the attributes of the directory `handle`. Returns 0 or -errno, with the cause in `call`. */
-static int set_directory(struct store_io *io, struct slice handle,
-                         const struct vfs_attributes *attributes, struct reply *call)
+/* The last change of one directory. */
+struct last_change {
+    struct vfs *vfs;
+    char *path; /* NULL: the slot is free */
+    struct vfs_attributes attributes;
+    struct vfs_xattr acl; /* owns its value */
+    struct reply reply;
+};
+
+static void last_change_on_found(void *arg, const struct vfs_result *result)
 {
-    vfs_stat_handle(io->vfs, handle, reply_store, call);
-    if (store_io_wait(io, call) < 0)
-        return call->error;
-    struct vfs_node *node = vfs_node_ref(call->node);
-    reply_clear(call);
-    vfs_set(io->vfs, (struct vfs_path){.at = node}, attributes, reply_store, call);
-    int error = store_io_wait(io, call);
-    vfs_node_unref(node);
-    return error;
+    struct last_change *change = arg;
+    if (result->error < 0)
+        reply_store(&change->reply, result);
+    else
+        vfs_set(change->vfs, (struct vfs_path){.at = result->node}, &change->attributes,
+                reply_store, &change->reply);
 }
 
-static void finish_directory(struct extraction *extraction, const char *path, struct slice record,
-                             bool all_done)
+static void last_change_start(struct extraction *extraction, struct last_change *change,
+                              const char *path, struct slice record, bool all_done)
 {
     struct directory_times late;
-    struct reply call = {0};
     struct slice rest = sorter_value_take(record, &late, sizeof late);
-    struct vfs_xattr acl = {ACL_ACCESS, slice_of(rest.data, late.acl_size)};
     struct slice handle = slice_of(rest.data + late.acl_size, rest.size - late.acl_size);
-    struct vfs_attributes attributes = {
-        .set = late.set,
-        .attr = {.st_mode = late.mode, .st_atim = late.atime, .st_mtim = late.mtime}};
-    if (late.stays_narrow && all_done) {
-        attributes.set |= VFS_SET_MODE | VFS_SET_XATTRS_BELOW;
-        attributes.xattr_prefix = ACL_ACCESS;
-        attributes.xattrs = &acl;
-        attributes.xattr_count = late.has_acl;
-    } else if (late.stays_narrow) {
+    if (late.stays_narrow && !all_done)
         report_path(path, "gets its wider permissions only when all of the archive is restored");
-    }
     if (store_io_failed(extraction->io))
         return;
-    int error = set_directory(extraction->io, handle, &attributes, &call);
+    *change = (struct last_change){
+        .vfs = extraction->io->vfs,
+        .path = base_string(slice_str(path)),
+        .attributes = {.set = late.set,
+                       .attr = {.st_mode = late.mode,
+                                .st_atim = late.atime,
+                                .st_mtim = late.mtime}},
+        .acl = {ACL_ACCESS, slice_of(base_copy(rest.data, late.acl_size), late.acl_size)}};
+    if (late.stays_narrow && all_done) {
+        change->attributes.set |= VFS_SET_MODE | VFS_SET_XATTRS_BELOW;
+        change->attributes.xattr_prefix = ACL_ACCESS;
+        change->attributes.xattrs = &change->acl;
+        change->attributes.xattr_count = late.has_acl;
+    }
+    vfs_stat_handle(change->vfs, handle, last_change_on_found, change);
+}
+
+static void last_change_finish(struct extraction *extraction, struct last_change *change)
+{
+    if (change->path == NULL)
+        return;
+    int error = store_io_wait(extraction->io, &change->reply);
     bool deleted = error == -ENOENT || error == -ESTALE;
     if (error < 0 && !deleted) {
-        fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", quote_name(path),
-                quote_text(call.why));
+        fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", quote_name(change->path),
+                quote_text(change->reply.why));
         extraction->failures++;
     }
-    reply_clear(&call);
+    reply_clear(&change->reply);
+    free_const(change->acl.value.data);
+    free(change->path);
+    change->path = NULL;
 }
 
 static void finish_directories(struct extraction *extraction, bool all_done)
 {
+    enum { CHANGES_MAX = 64 };
+    struct last_change changes[CHANGES_MAX] = {0};
     struct path_sorter directories;
+    size_t count = 0;
     path_map_sort(&extraction->directories, PATHS_PARENTS_FIRST, &directories);
     path_map_free(&extraction->directories);
-    while (path_sorter_next(&directories))
-        finish_directory(extraction, directories.path, directories.value, all_done);
+    while (path_sorter_next(&directories)) {
+        struct last_change *change = &changes[count++ % CHANGES_MAX];
+        last_change_finish(extraction, change);
+        last_change_start(extraction, change, directories.path, directories.value, all_done);
+    }
+    for (size_t i = 0; i < CHANGES_MAX; i++)
+        last_change_finish(extraction, &changes[(count + i) % CHANGES_MAX]);
     path_sorter_clear(&directories);
 }
 
@@ -462,7 +554,7 @@ void extraction_finish(struct extraction *extraction, bool complete)
     finish_commits(extraction);
     progress_update(&extraction->progress);
     progress_end(&extraction->progress);
-    job_forget_parent(extraction);
+    job_forget_parents(extraction);
     if (extraction->versions)
         bucket_restore_end_archive(extraction->versions, complete && !spill_has_failed());
     finish_deletions(extraction, complete);

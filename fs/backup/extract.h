@@ -16,22 +16,30 @@
 #include "client/store_io.h"
 
 /* A large commit is that of a file over VFS_SMALL_MAX bytes. */
-enum { COMMITS_MAX = 256, LARGE_COMMITS_MAX = 32 };
+enum { COMMITS_MAX = 256, LARGE_COMMITS_MAX = 32, OPEN_DIRECTORIES_MAX = 64 };
+
+/* A directory whose path needs no lookup. A real path is relative to the target directory, like a
+ * member's, but has no symbolic links. */
+struct open_directory {
+    char *path, *real_path;
+    struct vfs_node *node; /* a reference */
+    bool is_new;           /* this restore has created it */
+};
 
 /* A regular file that has been written and is being published, or a hard link that is being made.
  */
 struct commit {
     struct extraction *extraction;
-    char *path;
+    char *path, *real_path;
     struct reply reply;
     struct waitq links; /* to this name, which start when it is complete */
+    uint64_t began_ms, ended_ms;
     bool is_large;
 
     /* Only for a hard link. */
     struct vfs_node *parent, *target_parent; /* references */
-    char *target_name;
-    bool is_beside_target; /* the two parents are one directory */
-    unsigned waits;        /* before it starts: in queued_links, and for its target */
+    char *real_target;
+    unsigned waits; /* before it starts: in queued_links, and for its target */
     int target_error;
 };
 
@@ -56,15 +64,18 @@ struct extraction {
     struct path_map placed;      /* see placement.c; likewise */
     struct path_map outward; /* set: symbolic links from the archive with ".." in their target */
     bool has_leftovers;      /* an archive of the chain has kept files that it deletes */
-    char *parent_path;       /* the directory of the previous member */
-    struct vfs_node *parent;
-    char *target_parent_path; /* the directory of the previous hard link's target */
-    struct vfs_node *target_parent;
+    /* Directories above the previous member, outermost first, and without `top`. Only the last one
+     * can have a symbolic link in its path, and it is then the only one. */
+    struct open_directory parents[OPEN_DIRECTORIES_MAX];
+    size_t parent_count;
+    struct open_directory target_parent; /* of the previous hard link's target; or zeroed */
     struct barriers barriers_above, barriers_within; /* see extract_access.h and struct label */
     bool has_narrowed;                               /* and has printed that */
     struct commit commits[COMMITS_MAX];
     uint64_t commits_started, commits_ended;
     unsigned large_commits;    /* in progress */
+    unsigned running_commits;  /* whose calls have started and not completed */
+    bool has_event;            /* see extraction_await_input() */
     struct waitq queued_links; /* start together, once the oldest commit is one of them */
 };
 
@@ -74,6 +85,8 @@ bool extraction_can_continue(const struct extraction *extraction);
  * data, and may be NULL for a member that has none, or has a `file`. */
 void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member);
+/* Lets the commits of the extraction `arg` proceed until none runs, or `fd` is readable. */
+void extraction_await_input(void *arg, int fd);
 /* Creates a directory from its member only if it is missing. */
 void extract_enclosing_directory(struct extraction *extraction, const struct member *member);
 /* Returns true if the current archive's member at `path` could not be restored. */

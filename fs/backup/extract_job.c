@@ -35,20 +35,78 @@ static int refuse(struct job *job, const char *why)
 
 /* ---- where ---- */
 
-void job_forget_parent(struct extraction *extraction)
+static void open_directory_clear(struct open_directory *directory)
 {
-    vfs_node_unref(extraction->parent);
-    free(extraction->parent_path);
-    extraction->parent = NULL;
-    extraction->parent_path = NULL;
+    vfs_node_unref(directory->node);
+    free(directory->path);
+    free(directory->real_path);
+    *directory = (struct open_directory){0};
+}
+
+/* Returns the open directory for `node`, which has just been found at `path`. */
+static struct open_directory open_directory_of(const struct extraction *extraction,
+                                               struct slice path, struct vfs_node *node)
+{
+    return (struct open_directory){.path = base_string(path),
+                                   .real_path = placement_real_path(extraction, node),
+                                   .node = vfs_node_ref(node)};
+}
+
+static bool is_direct(const struct open_directory *directory)
+{
+    return strcmp(directory->path, directory->real_path) == 0;
+}
+
+void job_forget_parents(struct extraction *extraction)
+{
+    while (extraction->parent_count > 0)
+        open_directory_clear(&extraction->parents[--extraction->parent_count]);
 }
 
 void job_forget_target_parent(struct extraction *extraction)
 {
-    vfs_node_unref(extraction->target_parent);
-    free(extraction->target_parent_path);
-    extraction->target_parent = NULL;
-    extraction->target_parent_path = NULL;
+    open_directory_clear(&extraction->target_parent);
+}
+
+/* Returns the innermost open directory, or NULL. */
+static struct open_directory *last_parent(struct extraction *extraction)
+{
+    return extraction->parent_count > 0 ? &extraction->parents[extraction->parent_count - 1] : NULL;
+}
+
+/* Takes over `directory`, which is below all open directories, as the innermost one. */
+static void push_parent(struct extraction *extraction, struct open_directory directory)
+{
+    const struct open_directory *last = last_parent(extraction);
+    if (extraction->parent_count == OPEN_DIRECTORIES_MAX || !is_direct(&directory) ||
+        (last != NULL && !is_direct(last)))
+        job_forget_parents(extraction);
+    extraction->parents[extraction->parent_count++] = directory;
+}
+
+static const struct open_directory *find_parent(const struct extraction *extraction,
+                                                struct slice path)
+{
+    for (size_t i = extraction->parent_count; i-- > 0;)
+        if (slice_equal(path, slice_str(extraction->parents[i].path)))
+            return &extraction->parents[i];
+    return NULL;
+}
+
+bool job_has_open_parent(const struct extraction *extraction, const char *path)
+{
+    return path_parent(path).size == 0 || find_parent(extraction, path_parent(path)) != NULL;
+}
+
+/* Closes the directories that are not above `path`, because a member there may replace them. */
+static void leave_parents(struct extraction *extraction, const char *path)
+{
+    for (struct open_directory *last; (last = last_parent(extraction)) != NULL;) {
+        if (path_is_within(path, last->path) && strcmp(path, last->path) != 0)
+            break;
+        open_directory_clear(last);
+        extraction->parent_count--;
+    }
 }
 
 const char *job_obstacle_above(struct extraction *extraction, const char *path)
@@ -66,42 +124,46 @@ const char *job_obstacle_above(struct extraction *extraction, const char *path)
     return spill_has_failed() ? "not restored, because the temporary file has failed" : NULL;
 }
 
-static int stat_parent(struct job *job)
+static int stat_directory(struct job *job, const char *path, unsigned flags)
 {
-    const struct extraction *extraction = job->extraction;
-    vfs_stat(job->io->vfs, (struct vfs_path){extraction->top, extraction->parent_path, VFS_FOLLOW},
-             reply_store, next_call(job));
+    vfs_stat(job->io->vfs, (struct vfs_path){job->extraction->top, path, flags}, reply_store,
+             next_call(job));
     return wait_for_call(job);
 }
 
-/* Sets job->path, relative to the member's parent, which is created if it is missing. Members of
- * one directory mostly follow each other, so the parent's node is cached. */
+/* Opens the directory at `parent`, which is created if it is missing. */
+static int open_parent(struct job *job, struct slice parent)
+{
+    struct extraction *extraction = job->extraction;
+    char *path = base_string(parent);
+    int error = implied_make(extraction, path, false, &job->call);
+    if (error == 0)
+        error = stat_directory(job, path, VFS_FOLLOW);
+    if (error == -ENOENT && (error = implied_make(extraction, path, true, &job->call)) == 0)
+        error = stat_directory(job, path, VFS_FOLLOW);
+    free(path);
+    if (error < 0)
+        return error;
+    push_parent(extraction, open_directory_of(extraction, parent, job->call.node));
+    if (S_ISDIR(job->call.attr.st_mode))
+        placement_note(extraction, job->call.node);
+    return 0;
+}
+
+/* Sets job->path, relative to the member's parent, and job->real_path. */
 static int locate(struct job *job)
 {
     struct extraction *extraction = job->extraction;
     const char *path = job->member->path;
-    struct slice parent = path_parent(path);
-    if (parent.size == 0) { /* this member may replace a component of the kept path */
-        job_forget_parent(extraction);
-        job->path = (struct vfs_path){.at = extraction->top, .text = path};
-        return 0;
-    }
-    if (!(extraction->parent && slice_equal(parent, slice_str(extraction->parent_path)))) {
-        job_forget_parent(extraction);
-        extraction->parent_path = base_string(parent);
-        int error = implied_make(extraction, extraction->parent_path, false, &job->call);
-        if (error == 0)
-            error = stat_parent(job);
-        if (error == -ENOENT &&
-            (error = implied_make(extraction, extraction->parent_path, true, &job->call)) == 0)
-            error = stat_parent(job);
-        if (error < 0)
-            return error;
-        extraction->parent = vfs_node_ref(job->call.node);
-        if (S_ISDIR(job->call.attr.st_mode))
-            placement_note(extraction, extraction->parent);
-    }
-    job->path = (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
+    leave_parents(extraction, path);
+    int error = job_has_open_parent(extraction, path) ? 0 : open_parent(job, path_parent(path));
+    if (error < 0)
+        return error;
+    const struct open_directory *parent = last_parent(extraction);
+    job->path = (struct vfs_path){.at = parent ? parent->node : extraction->top,
+                                  .text = path_last_name(path),
+                                  .flags = parent && parent->is_new ? VFS_LIKELY_FREE : 0};
+    job->real_path = path_join(parent ? parent->real_path : "", job->path.text);
     return 0;
 }
 
@@ -167,6 +229,7 @@ void job_free(struct job *job)
 {
     reply_clear(&job->call);
     free(job->xattrs);
+    free(job->real_path);
 }
 
 /* ---- the kinds of members ---- */
@@ -235,33 +298,29 @@ int job_start_regular_file(struct job *job, struct tar_reader *reader, vfs_done_
     return 0;
 }
 
-int job_find_target_parent(struct job *job, unsigned flags, struct vfs_node **ret)
+int job_find_target_parent(struct job *job, unsigned flags)
 {
     struct extraction *extraction = job->extraction;
+    struct open_directory *found = &extraction->target_parent;
     struct slice parent = path_parent(job->member->target);
-    struct vfs_node *known = NULL;
-    if (slice_equal(parent, path_parent(job->member->path)))
-        known = job->path.at;
-    else if (extraction->target_parent != NULL &&
-             slice_equal(parent, slice_str(extraction->target_parent_path)))
-        known = extraction->target_parent;
+    if (found->node != NULL && is_direct(found) && slice_equal(parent, slice_str(found->path)))
+        return 0;
+    job_forget_target_parent(extraction);
+    const struct open_directory *known = find_parent(extraction, parent);
     if (known != NULL) {
-        *ret = vfs_node_ref(known);
+        *found = (struct open_directory){.path = base_string(parent),
+                                         .real_path = base_string(slice_str(known->real_path)),
+                                         .node = vfs_node_ref(known->node)};
         return 0;
     }
-    job_forget_target_parent(extraction);
-    extraction->target_parent_path = base_string(parent);
-    vfs_stat(job->io->vfs,
-             (struct vfs_path){extraction->top, extraction->target_parent_path, flags}, reply_store,
-             next_call(job));
-    if (wait_for_call(job) < 0)
-        return job->call.error;
-    if (!S_ISDIR(job->call.attr.st_mode))
-        return -ENOTDIR;
-    if (flags == 0)
-        extraction->target_parent = vfs_node_ref(job->call.node);
-    *ret = vfs_node_ref(job->call.node);
-    return 0;
+    char *path = base_string(parent);
+    int error = stat_directory(job, path, flags);
+    free(path);
+    if (error == 0 && !S_ISDIR(job->call.attr.st_mode))
+        error = -ENOTDIR;
+    if (error == 0)
+        *found = open_directory_of(extraction, parent, job->call.node);
+    return error;
 }
 
 int job_make_special(struct job *job)
@@ -329,21 +388,41 @@ static int update_directory(struct job *job)
     return error;
 }
 
+static int create_directory(struct job *job, enum vfs_existing existing)
+{
+    vfs_make(job->io->vfs, job->path, &job->attributes, NULL, existing, reply_store,
+             next_call(job));
+    int error = wait_for_call(job);
+    if (error == 0 && bucket_access_applies(job))
+        bucket_access_prepare(job, NULL);
+    return error;
+}
+
+/* Sets *ret_is_new unless the directory existed. */
+static int replace_with_directory(struct job *job, bool *ret_is_new)
+{
+    vfs_stat(job->io->vfs, job->path, reply_store, next_call(job));
+    int error = wait_for_call(job);
+    *ret_is_new = error < 0 || !S_ISDIR(job->call.attr.st_mode);
+    if (!*ret_is_new)
+        return update_directory(job);
+    return error == 0 || error == -ENOENT ? create_directory(job, VFS_REPLACE) : error;
+}
+
 int job_make_directory(struct job *job, enum vfs_existing existing)
 {
-    int error = -ENOENT;
-    if (existing == VFS_REPLACE) {
-        vfs_stat(job->io->vfs, job->path, reply_store, next_call(job));
-        error = wait_for_call(job);
-    }
-    if (error == 0 && S_ISDIR(job->call.attr.st_mode)) {
-        error = update_directory(job);
-    } else if (error == 0 || error == -ENOENT) {
-        vfs_make(job->io->vfs, job->path, &job->attributes, NULL, existing, reply_store,
-                 next_call(job));
-        error = wait_for_call(job);
-        if (error == 0 && bucket_access_applies(job))
-            bucket_access_prepare(job, NULL);
-    }
+    const char *path = job->member->path;
+    bool is_new = true;
+    int error = -EEXIST;
+    if (existing == VFS_EXCLUSIVE || (job->path.flags & VFS_LIKELY_FREE))
+        error = create_directory(job, VFS_EXCLUSIVE);
+    if (error == -EEXIST && existing == VFS_REPLACE)
+        error = replace_with_directory(job, &is_new);
+    if (error == 0 && *path != '\0' && strcmp(path, job->real_path) == 0)
+        push_parent(job->extraction,
+                    (struct open_directory){.path = base_string(slice_str(path)),
+                                            .real_path = base_string(slice_str(path)),
+                                            .node = vfs_node_ref(job->call.node),
+                                            .is_new = is_new});
     return error;
 }

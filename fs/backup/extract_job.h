@@ -11,6 +11,7 @@ struct job {
     struct store_io *io;
     const struct member *member;
     struct vfs_path path;
+    char *real_path; /* see struct open_directory */
     struct vfs_attributes attributes;
     struct vfs_xattr *xattrs; /* the array of `attributes`; its items are borrowed */
     struct reply call;        /* the last call */
@@ -20,34 +21,34 @@ struct job {
 
 /* Initializes the job that restores `member`: prepares its attributes and resolves its parent
  * directory. Returns -ECANCELED, with job->why set, if the member must not be restored there. The
- * caller frees the job whatever the result. */
+ * caller frees the job whatever the result. Unless job_has_open_parent(), this reads a path that a
+ * commit in progress could change. */
 int job_begin(struct job *job, struct extraction *extraction, const struct member *member);
 void job_free(struct job *job);
+bool job_has_open_parent(const struct extraction *extraction, const char *path);
 
 /* Creates the member's regular file, writes its data from `reader`, and starts the commit, which
  * calls `done`. */
 int job_start_regular_file(struct job *job, struct tar_reader *reader, vfs_done_fn *done,
                            void *arg);
-/* Finds the directory that has the target of the member's hard link, and returns a reference to it
- * in *ret. Without VFS_FOLLOW in `flags`, the result is cached, and -ENOTDIR may mean that the path
- * has a symbolic link. */
-int job_find_target_parent(struct job *job, unsigned flags, struct vfs_node **ret);
+/* Sets extraction->target_parent to the directory that has the target of the member's hard link.
+ * Without VFS_FOLLOW in `flags`, -ENOTDIR may mean that the path has a symbolic link. */
+int job_find_target_parent(struct job *job, unsigned flags);
 /* Empties the directory at the member's path if a deletion list names that path, so that a file can
  * replace the directory. */
 int job_make_way(struct job *job);
 /* Creates the member's symbolic link, FIFO or device in the store. */
 int job_make_special(struct job *job);
 /* Creates the member's directory; with VFS_REPLACE, updates the attributes of one that exists. On
- * success job->call.node is that directory. */
+ * success job->call.node is that directory, and it stays open for the members below it. */
 int job_make_directory(struct job *job, enum vfs_existing existing);
 
 /* Adds an extended attribute, which is borrowed, to those that the job will set. */
 void job_add_xattr(struct job *job, struct vfs_xattr xattr);
 void job_drop_xattr(struct job *job, const char *name);
 
-/* Releases the parent directory that job_begin() caches from one archive member to the next. */
-void job_forget_parent(struct extraction *extraction);
-/* Likewise, for the directory that job_find_target_parent() caches. */
+/* Releases the open directories. */
+void job_forget_parents(struct extraction *extraction);
 void job_forget_target_parent(struct extraction *extraction);
 /* Returns a message if `path` cannot be restored because an ancestor is a directory that failed, or
  * a symbolic link from the archive that is absolute or contains ".."; otherwise NULL. The failed

@@ -6,17 +6,24 @@
 
 #include <stdlib.h>
 
-void placement_note(struct extraction *extraction, const struct vfs_node *directory)
+char *placement_real_path(const struct extraction *extraction, const struct vfs_node *directory)
 {
     char *top = vfs_node_path(extraction->top), *whole = vfs_node_path(directory);
-    struct toystore_op file = vfs_node_identity(directory).file;
     assert(vfs_node_is_within(directory, extraction->top));
-    const char *path = whole + strlen(top);
-    path += *path == '/';
-    if (!path_map_has(&extraction->placed, path))
-        path_map_put(&extraction->placed, slice_str(path), BYTES_OF(file));
+    const char *below = whole + strlen(top);
+    char *path = base_string(slice_str(below + (*below == '/')));
     free(whole);
     free(top);
+    return path;
+}
+
+void placement_note(struct extraction *extraction, const struct vfs_node *directory)
+{
+    struct toystore_op file = vfs_node_identity(directory).file;
+    char *path = placement_real_path(extraction, directory);
+    if (!path_map_has(&extraction->placed, path))
+        path_map_put(&extraction->placed, slice_str(path), BYTES_OF(file));
+    free(path);
 }
 
 void placement_forget(struct extraction *extraction, const char *path)

@@ -9,6 +9,9 @@
 
 #include "backup/extract.h"
 
+/* Returns the path of `directory` below extraction->top, without symbolic links. The caller frees
+ * it. */
+char *placement_real_path(const struct extraction *extraction, const struct vfs_node *directory);
 /* Records that the restore uses `directory`, which was found at or below extraction->top. */
 void placement_note(struct extraction *extraction, const struct vfs_node *directory);
 /* Records that the restore itself deletes or replaces any directory at `path`. */

@@ -254,6 +254,7 @@ static int restore_archive(struct extraction *extraction, const struct restore_r
     if (reader == NULL)
         return EXIT_NO;
     *progress = (struct progress){.verb = progress->verb, .total_bytes = tar_reader_size(reader)};
+    tar_reader_set_await(reader, extraction_await_input, extraction);
     struct member *member = tar_reader_next(reader);
     struct label label = *tar_reader_label(reader);
     int status = tar_reader_is_broken(reader)

@@ -120,6 +120,12 @@ struct tar_reader *tar_reader_open(const char *file, struct progress *progress,
     return reader;
 }
 
+void tar_reader_set_await(struct tar_reader *reader, void (*await)(void *arg, int fd), void *arg)
+{
+    reader->source.await = await;
+    reader->source.await_arg = arg;
+}
+
 uint64_t tar_reader_size(const struct tar_reader *reader)
 {
     return reader->source.file_size;

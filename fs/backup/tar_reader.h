@@ -48,6 +48,8 @@ struct tar_reader;
  * its position in the file there. Otherwise it counts the bytes that tar_reader_data() returns. */
 struct tar_reader *tar_reader_open(const char *file, struct progress *progress,
                                    enum verification verification);
+/* Makes the reader call `await` before each read of a pipe or device, which may block. */
+void tar_reader_set_await(struct tar_reader *reader, void (*await)(void *arg, int fd), void *arg);
 /* Returns the size of the archive's file, or 0 for a pipe. */
 uint64_t tar_reader_size(const struct tar_reader *reader);
 /* Reads and returns the next member, which the caller frees; NULL at the end, or if the archive is

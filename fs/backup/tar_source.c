@@ -20,6 +20,8 @@ static la_ssize_t append_decompressed(struct tar_source *source, struct archive 
     const void *data;
     size_t size = 0;
     la_int64_t offset;
+    if (source->await != NULL && source->file_size == 0)
+        source->await(source->await_arg, source->fd);
     int status = archive_read_data_block(source->decompressor, &data, &size, &offset);
     if (status == ARCHIVE_EOF)
         return 0;

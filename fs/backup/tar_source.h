@@ -8,6 +8,9 @@
 
 struct archive;
 
+/* Is called before a read of `fd` that may block. */
+typedef void tar_await_fn(void *arg, int fd);
+
 struct tar_source {
     int fd;
     uint64_t file_size;           /* 0 unless it is a regular file */
@@ -21,6 +24,8 @@ struct tar_source {
     uint64_t header_start;
     bool is_summing; /* set by the caller before the first header; nothing is skipped then */
     struct checksum checksum; /* of the bytes before the window */
+    tar_await_fn *await;      /* set by the caller; may be NULL */
+    void *await_arg;
 };
 
 /* Sets up libarchive's reader `tar` to read from `fd`, decompressing if needed. The caller still

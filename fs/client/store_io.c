@@ -12,11 +12,16 @@ const unsigned directory_time_lag_ms = TOUCH_DELAY_MS + 100;
 
 enum { TIMEOUTS_MAX = 3, SLOW_MS = 1000 };
 
-bool store_io_run(struct store_io *io, const bool *done)
+bool store_io_run_with(struct store_io *io, const bool *done, const struct remote_source *source)
 {
-    if (!*done && !store_io_is_stuck(io) && !remote_run(io->remote, done))
+    if (!*done && !store_io_is_stuck(io) && !remote_run_with(io->remote, done, source))
         io->state = STORE_IO_DISCONNECTED;
     return *done;
+}
+
+bool store_io_run(struct store_io *io, const bool *done)
+{
+    return store_io_run_with(io, done, &(struct remote_source){.fd = -1});
 }
 
 void store_io_open(struct store_io *io, struct remote *remote)

@@ -51,6 +51,8 @@ int store_io_wait(struct store_io *io, struct reply *reply);
  * against an outage. */
 bool store_io_run(struct store_io *io, const bool *done);
 void store_io_note_reply(struct store_io *io, const struct reply *reply, uint64_t began_ms);
+/* Like store_io_run(), but also watches `source`, as remote_run_with() does. */
+bool store_io_run_with(struct store_io *io, const bool *done, const struct remote_source *source);
 
 /* Resets the count of timeouts. Call this when a whole file has been handled, which shows that
  * earlier timeouts were not an outage. */

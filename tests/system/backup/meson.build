@@ -1,6 +1,6 @@
 foreach name : ['against_tar', 'beside_trees', 'chains', 'confirm', 'increments', 'index', 'link_order', 'live',
-                'memory', 'moved_target', 'names', 'other_cluster', 'other_users', 'outage', 'progress',
-                'restore_edges', 'settings', 'snapshots', 'truncated', 'zeroed']
+                'memory', 'moved_target', 'names', 'other_cluster', 'other_users', 'outage', 'overlap',
+                'progress', 'restore_edges', 'settings', 'snapshots', 'truncated', 'zeroed']
   test('backup_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system',
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach

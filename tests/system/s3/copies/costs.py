@@ -1,4 +1,4 @@
-"""Hard links and object versions take at most three times the serial waits of plain files."""
+"""Restores overlap hard links and object versions, and share their requests."""
 
 import os
 import re
@@ -9,7 +9,8 @@ from buckets import Bucket, equal
 from lockstep import Lockstep
 from sites import Site, far, near
 
-COUNT, FACTOR_MAX = 200, 3
+COUNT = 200
+LIMITS = {"rounds": 3 * COUNT, "puts": 3.3 * COUNT, "gets": 6 * COUNT}
 SHAPES = os.path.join(os.path.dirname(__file__), "../../backup/shapes.py")
 
 proxy, counted = Lockstep("127.0.0.9", far.command[-1]), Site("127.0.0.9")
@@ -31,7 +32,7 @@ def restore_shape(shape):
 
 def require(name, counts, *kinds):
     for kind in kinds:
-        assert counts[kind] <= FACTOR_MAX * plain[kind], f"{name}: {counts[kind]} {kind}; {plain[kind]} for files"
+        assert counts[kind] <= LIMITS[kind], f"{name}: {counts[kind]} {kind}; {plain[kind]} for files"
 
 
 def add_versions(bucket, per_key):
@@ -56,7 +57,7 @@ for name, per_key, kinds in ("keys", 1, ["rounds"]), ("versions", 20, ["rounds",
     calls = proxy.calls
     counts = take_counts(name)
     require(name, counts, *kinds)
-    assert per_key == 1 or counts["gets"] <= FACTOR_MAX * plain["gets"], "equal gets are not shared"
+    assert per_key == 1 or counts["gets"] <= LIMITS["gets"], "equal gets are not shared"
     if name == "keys":
         # All keys of the first batch try to create the two annexes and the directory of the lists.
         puts = [key for kind, key in calls if kind == "puts" and not re.search(b"/lists-|/versions-|/top$", key)]
