@@ -64,8 +64,8 @@ struct extraction {
     struct path_map placed;      /* see placement.c; likewise */
     struct path_map outward; /* set: symbolic links from the archive with ".." in their target */
     bool has_leftovers;      /* an archive of the chain has kept files that it deletes */
-    /* Directories above the previous member, outermost first, and without `top`. Only the last one
-     * can have a symbolic link in its path, and it is then the only one. */
+    /* Directories above the previous member, outermost first, and without `top`. One with a
+     * symbolic link in its path is the only one, and serves only one member. */
     struct open_directory parents[OPEN_DIRECTORIES_MAX];
     size_t parent_count;
     struct open_directory target_parent; /* of the previous hard link's target; or zeroed */

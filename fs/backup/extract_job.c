@@ -77,9 +77,7 @@ static struct open_directory *last_parent(struct extraction *extraction)
 /* Takes over `directory`, which is below all open directories, as the innermost one. */
 static void push_parent(struct extraction *extraction, struct open_directory directory)
 {
-    const struct open_directory *last = last_parent(extraction);
-    if (extraction->parent_count == OPEN_DIRECTORIES_MAX || !is_direct(&directory) ||
-        (last != NULL && !is_direct(last)))
+    if (extraction->parent_count == OPEN_DIRECTORIES_MAX || !is_direct(&directory))
         job_forget_parents(extraction);
     extraction->parents[extraction->parent_count++] = directory;
 }
@@ -88,7 +86,8 @@ static const struct open_directory *find_parent(const struct extraction *extract
                                                 struct slice path)
 {
     for (size_t i = extraction->parent_count; i-- > 0;)
-        if (slice_equal(path, slice_str(extraction->parents[i].path)))
+        if (slice_equal(path, slice_str(extraction->parents[i].path)) &&
+            is_direct(&extraction->parents[i]))
             return &extraction->parents[i];
     return NULL;
 }
@@ -98,11 +97,12 @@ bool job_has_open_parent(const struct extraction *extraction, const char *path)
     return path_parent(path).size == 0 || find_parent(extraction, path_parent(path)) != NULL;
 }
 
-/* Closes the directories that are not above `path`, because a member there may replace them. */
+/* Closes the directories that are not above `path`, because a member there may replace them. Also
+ * closes one behind a symbolic link, which the previous member may have replaced. */
 static void leave_parents(struct extraction *extraction, const char *path)
 {
     for (struct open_directory *last; (last = last_parent(extraction)) != NULL;) {
-        if (path_is_within(path, last->path) && strcmp(path, last->path) != 0)
+        if (path_is_within(path, last->path) && strcmp(path, last->path) != 0 && is_direct(last))
             break;
         open_directory_clear(last);
         extraction->parent_count--;

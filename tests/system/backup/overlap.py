@@ -90,6 +90,8 @@ def check_orders():
     check_order("outward", [("a/d", SYMTYPE, "../a"), ("a/d/f", REGTYPE, b"1")], {}, "below a symbolic link")
     check_order("alias", [("f", REGTYPE, b"0"), ("a/self", SYMTYPE, "."), ("top", SYMTYPE, "."),
                           ("top/f", REGTYPE, LARGE), ("f", REGTYPE, b"2")], {"f": b"2"})
+    check_order("loop", [("top", SYMTYPE, "."), ("top/top", REGTYPE, b"1"), ("top/f", REGTYPE, b"2")], {"top": b"1"},
+                "top/f")
     check_order("target", [("a/d/f", REGTYPE, LARGE), ("link", LNKTYPE, "a/d/f"), ("a/d/f", SYMTYPE, ".")],
                 {"link": LARGE})
 
