@@ -52,9 +52,8 @@ static void record_failure(struct extraction *extraction, const char *path, mode
         report_path(path, why);
 }
 
-/* Records that the member at `path` was restored: forgets any failure, pending deletion, outward
- * link or directory times of the file that had this name before. Reports a skipped extended
- * attribute as a failure. */
+/* Records that the member at `path` was restored: forgets any failure, pending deletion or outward
+ * link of the file that had this name before. Reports a skipped extended attribute as a failure. */
 static void record_success(struct extraction *extraction, const char *path,
                            const struct reply *last_call)
 {
@@ -67,7 +66,12 @@ static void record_success(struct extraction *extraction, const char *path,
     path_map_remove(&extraction->failed, path);
     path_map_remove(&extraction->deletions, path);
     path_map_remove(&extraction->outward, path);
+}
+
+static void forget_directory(struct extraction *extraction, const char *path)
+{
     path_map_remove(&extraction->directories, path);
+    placement_forget(extraction, path);
 }
 
 static bool leads_outward(const char *target)
@@ -117,7 +121,7 @@ static void record_job(struct job *job, int error)
     if (member_is_directory(member))
         record_directory(job);
     else
-        placement_forget(extraction, member->path);
+        forget_directory(extraction, member->path);
     if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target))
         path_map_add(&extraction->outward, member->path);
 }
@@ -149,7 +153,8 @@ static void finish_oldest_commit(struct extraction *extraction)
         record_failure(extraction, commit->path, S_IFREG, commit->reply.why);
     } else {
         record_success(extraction, commit->path, &commit->reply);
-        placement_forget(extraction, commit->path);
+        if (commit->replaces_directory)
+            forget_directory(extraction, commit->path);
         extraction->progress.files++;
     }
     extraction->large_commits -= commit->is_large;
@@ -212,6 +217,9 @@ static void add_commit(struct commit *commit, const struct job *job)
 {
     commit->path = base_string(slice_str(job->member->path));
     commit->real_path = base_string(slice_str(job->real_path));
+    /* Asked now, in the archive's order, which costs no temporary space; see path_map.h. */
+    commit->replaces_directory = path_map_has(&commit->extraction->directories, commit->path) ||
+                                 path_map_has(&commit->extraction->placed, commit->path);
     commit->extraction->commits_started++;
 }
 

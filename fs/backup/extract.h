@@ -35,6 +35,7 @@ struct commit {
     struct waitq links; /* to this name, which start when it is complete */
     uint64_t began_ms, ended_ms;
     bool is_large;
+    bool replaces_directory; /* one that the restore has recorded */
 
     /* Only for a hard link. */
     struct vfs_node *parent, *target_parent; /* references */

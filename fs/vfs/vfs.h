@@ -30,7 +30,7 @@ enum {
     VFS_FOLLOW_LAST = 2,    /* follow a symbolic link in the last component */
     VFS_FOLLOW = VFS_FOLLOW_PARENTS | VFS_FOLLOW_LAST,
     VFS_MAKE_PARENTS = 4, /* create missing directories before the last component, like mkdir -p */
-    /* A hint for vfs_create() with VFS_REPLACE: read the name only if it turns out to be taken. */
+    /* A hint for vfs_create() with VFS_REPLACE: a small file reads its name only if it is taken. */
     VFS_LIKELY_FREE = 8
 };
 

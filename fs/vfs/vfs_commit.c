@@ -93,12 +93,15 @@ static void commit_on_trash_checked(void *arg, int error)
     commit_place(arg);
 }
 
-/* Links an unnamed file into place. A name that is taken unexpectedly restarts the call. The lookup
+/* Links an unnamed file into place. A name that is taken unexpectedly restarts the call. Only a
+ * small file takes that chance, because a large one would have put its record in vain. The lookup
  * of a free name checks that its directory is not in the trash, so that check remains. */
 static void commit_link(struct vfs_call *call)
 {
-    enum old_state old_state = commit_of(call)->file->old_state;
-    if (old_state == OLD_UNREAD)
+    const struct vfs_file *file = commit_of(call)->file;
+    enum old_state old_state = file->old_state;
+    if (old_state == OLD_UNREAD ||
+        (old_state == OLD_LIKELY_NONE && !content_small(vfs_content(file))))
         commit_look_again(call);
     else if (old_state == OLD_READ ||
              !trash_check_wait(vfs_inode(call->dir), commit_on_trash_checked, call))
