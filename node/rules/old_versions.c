@@ -409,9 +409,8 @@ static bool may_carry(const struct old_version_rules *rules, const struct record
            bytes <= OLD_VERSIONS_CARRIED_MAX;
 }
 
-static const struct old_version_copy *add_wanted(struct arena *arena,
-                                                 const struct old_version_copy *wanted,
-                                                 struct old_version_copy copy)
+static const struct old_version_copy *
+add_wanted(struct arena *arena, const struct old_version_copy *wanted, struct old_version_copy copy)
 {
     for (const struct old_version_copy *other = wanted; other != NULL; other = other->next)
         if (op_id_equal(&other->op, &copy.op))

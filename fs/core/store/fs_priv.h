@@ -155,11 +155,11 @@ struct fs {
     struct locks *locks;       /* locks/locks.h */
     uint64_t room_ns, room_free; /* when the cluster was asked for its room, and what is left of it
                                     (requests/holes.c) */
-    struct export_gc *handles_left; /* requests/export_gc.c; NULL: it does not export */
-    struct quotas *quotas;          /* quotas/quotas.h; NULL: it heeds none */
-    struct classes *classes;        /* classes/classes.h */
+    struct export_gc *handles_left;      /* requests/export_gc.c; NULL: it does not export */
+    struct quotas *quotas;               /* quotas/quotas.h; NULL: it heeds none */
+    struct classes *classes;             /* classes/classes.h */
     struct file_prefetch *file_prefetch; /* listing/file_prefetch.c; may be NULL */
-    struct counted counted;         /* the last one (requests/dir_usage.c) */
+    struct counted counted;              /* the last one (requests/dir_usage.c) */
 };
 
 /* ---- store/submit.c: requests that are answered exactly once, also when they could not be sent
