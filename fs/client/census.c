@@ -132,6 +132,7 @@ static bool same_time(struct timespec a, struct timespec b)
 
 static void add_entry(struct taker *taker, const struct walk_step *step)
 {
+    assert(taker->levels != NULL); /* its directory was entered */
     struct level *parent = &taker->levels[step->depth - 1];
     uint64_t place[] = {step->entry->attr.st_ino, parent->inode};
     bool was_known = add_object(taker, step);
@@ -152,6 +153,7 @@ static void enter_directory(struct taker *taker, const struct walk_step *step)
 
 static void leave_directory(struct taker *taker, const struct walk_step *step)
 {
+    assert(taker->levels != NULL);
     struct level *level = &taker->levels[step->depth];
     struct directory *now = &level->found, old = {0};
     bool was_known = read_record(&taker->directories, level->inode, &old, sizeof old);

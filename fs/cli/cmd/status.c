@@ -95,7 +95,7 @@ static void print_status(const struct health *health, const struct cli *cli)
     } else {
         puts(quote_text(verdict->summary));
         print_ages(verdict);
-        if (health->status->quorum.is_known)
+        if (health->status != NULL && health->status->quorum.is_known)
             printf("quorum: %s\n", quote_text(health->status->quorum.value));
     }
 }
