@@ -52,6 +52,9 @@ struct kernel_copy {
     uint64_t size_min;    /* a certain lower bound of its size */
     uint64_t access;      /* a hash of its mode, owner and group; 0: unknown */
     uint64_t acl;         /* a hash of the access ACL that it last asked for; 0: none */
+    uint64_t last_access; /* like `access`, but of the last reply, even if that was discarded */
+    uint64_t last_acl;    /* like `acl`, but kept when the attributes are invalidated */
+    uint64_t changed_ns;  /* when those two last changed, except by its own chmod; 0: never */
     uint64_t notified_ns; /* when the last notification ended */
     uint64_t appended;    /* the number of the content's last append that went through its pages */
     bool is_emptying;     /* the first open discards the pages, and may not have done so yet */
@@ -120,11 +123,13 @@ struct inode {
 };
 
 /* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
-enum { RETRIES = 256 };
 struct open_retry {
+    struct list link; /* in fs->inodes->retries */
     uint32_t thread;
     uint64_t until_ns;
-    uint64_t node; /* result of the repeated lookup; 0: none yet */
+    uint64_t node;    /* result of the repeated lookup; 0: none yet */
+    uint64_t refused; /* the node of the failed open */
+    unsigned lookups; /* that have found `refused` since */
 };
 
 /* The inode table of a file system. */
@@ -149,7 +154,7 @@ struct inodes {
     size_t valued_bytes;
     struct list attr_grants; /* oldest first (attr_lease.c) */
     size_t attr_grant_count;
-    struct open_retry retries[RETRIES]; /* indexed by thread id (requests/open.c) */
+    struct list retries; /* requests/open.c */
 };
 
 /* ---- inodes/table.c ---- */
@@ -295,6 +300,9 @@ void inode_reply_attr(struct inode *inode, struct stat *attr);
  * `asked_ns`, before the reply to this mount's last unlink of a hard link. */
 void inode_reply_attr_since(struct inode *inode, uint64_t asked_ns, struct stat *attr);
 
+/* Fills `attr` for the reply to a chmod or chown. */
+void inode_reply_own_access(struct inode *inode, struct stat *attr);
+
 /* Answers a request with the inode's node id and attributes, and counts that as a lookup. */
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg);
 
@@ -308,6 +316,9 @@ void inode_note_acl(struct inode *inode, struct slice acl);
 bool inode_needs_reply(const struct inode *inode, bool needs_size);
 /* Returns true in those cases, or if the kernel has another ACL. */
 bool inode_is_misjudged(const struct inode *inode, bool needs_size);
+/* Returns true if the kernel may have checked an open that arrived at `asked_ns` against earlier
+ * permissions of the loaded file, although a reply to another thread has since corrected them. */
+bool inode_was_misjudged(struct inode *inode, uint64_t asked_ns);
 
 /* Invalidates the kernel's cached attributes. */
 void inode_invalidate_attr(struct inode *inode);

@@ -7,6 +7,9 @@
 
 #include <stdlib.h>
 
+/* The longest time that a thread is assumed to take from a permission check to its open. */
+enum { CHECK_TO_OPEN_MS = 1000 };
+
 static struct timespec timespec_of(int64_t ns)
 {
     struct timespec time = {.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
@@ -100,11 +103,21 @@ static uint64_t access_of(const struct stat *attr)
     return hash64(slice_of(fields, sizeof fields)) | 1;
 }
 
+/* Updates *last, which is kernel.last_access or kernel.last_acl, and records the time of a change.
+ */
+static void note_permissions(struct inode *inode, uint64_t *last, uint64_t hash)
+{
+    if (*last != 0 && *last != hash)
+        inode->kernel.changed_ns = fs_clock_ns(inode->fs);
+    *last = hash;
+}
+
 static void fill_reply(struct inode *inode, bool may_be_discarded, struct stat *attr)
 {
     inode_stat(inode, attr);
     inode->told = version_of(inode);
     inode->kernel.size_min = min_u64(inode->kernel.size_min, (uint64_t)attr->st_size);
+    note_permissions(inode, &inode->kernel.last_access, access_of(attr));
     if (may_be_discarded)
         return;
     inode->kernel.size = (uint64_t)attr->st_size;
@@ -113,6 +126,12 @@ static void fill_reply(struct inode *inode, bool may_be_discarded, struct stat *
 
 void inode_reply_attr(struct inode *inode, struct stat *attr)
 {
+    fill_reply(inode, false, attr);
+}
+
+void inode_reply_own_access(struct inode *inode, struct stat *attr)
+{
+    inode->kernel.last_access = 0;
     fill_reply(inode, false, attr);
 }
 
@@ -146,6 +165,7 @@ static uint64_t acl_hash(struct slice acl)
 void inode_note_acl(struct inode *inode, struct slice acl)
 {
     inode->kernel.acl = acl_hash(acl);
+    note_permissions(inode, &inode->kernel.last_acl, inode->kernel.acl);
 }
 
 bool inode_needs_reply(const struct inode *inode, bool needs_size)
@@ -158,12 +178,25 @@ bool inode_needs_reply(const struct inode *inode, bool needs_size)
            (needs_size && inode->kernel.size > (uint64_t)attr.st_size);
 }
 
+static uint64_t loaded_acl_hash(const struct inode *inode)
+{
+    return acl_hash(acl_access_in(blob_slice(inode->content->view.xattrs)));
+}
+
 bool inode_is_misjudged(const struct inode *inode, bool needs_size)
 {
-    struct slice acl = acl_access_in(blob_slice(inode->content->view.xattrs));
     return inode_needs_reply(inode, needs_size) ||
            (inode->fs->config.store_byte != NULL && inode->kernel.acl != 0 &&
-            inode->kernel.acl != acl_hash(acl));
+            inode->kernel.acl != loaded_acl_hash(inode));
+}
+
+bool inode_was_misjudged(struct inode *inode, uint64_t asked_ns)
+{
+    struct kernel_copy *kernel = &inode->kernel;
+    if (kernel->last_acl != 0)
+        note_permissions(inode, &kernel->last_acl, loaded_acl_hash(inode));
+    return inode->fs->config.store_byte != NULL && kernel->changed_ns != 0 &&
+           asked_ns < kernel->changed_ns + CHECK_TO_OPEN_MS * 1000000ULL;
 }
 
 void inode_invalidate_attr(struct inode *inode)

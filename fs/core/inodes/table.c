@@ -10,6 +10,7 @@ void inodes_new(struct fs *fs)
     pool_init(&inodes->handles, sizeof(struct handle), HANDLES_MAX);
     list_init(&inodes->unsynced);
     list_init(&inodes->second_looks);
+    list_init(&inodes->retries);
     list_init(&inodes->known);
     list_init(&inodes->valued);
     list_init(&inodes->attr_grants);
@@ -40,6 +41,8 @@ void inodes_free(struct fs *fs)
     }
     attr_grants_free(fs);
     second_looks_free(fs);
+    LIST_ITEMS (struct open_retry, retry, &fs->inodes->retries, link)
+        free(retry);
     unsynced_free(fs);
     parents_free(fs);
     map_free(&inodes->by_key);

@@ -12,6 +12,7 @@ struct attr_op {
     struct inode *inode; /* held */
     uint64_t asked_ns;   /* when a getattr arrived */
     enum version_asker asker;
+    unsigned set;     /* the FS_SET_ bits of a setattr */
     bool is_internal; /* the kernel gets no attributes; see attributes_follow() */
     fs_done_fn *done;
     void *arg;
@@ -174,7 +175,10 @@ static void set_end(void *arg, int error)
     struct attr_op *op = arg;
     struct fs_answer answer = {.error = error};
     if (error == 0) { /* the kernel never discards this reply */
-        inode_reply_attr(op->inode, &answer.attr);
+        if (op->set & (FS_SET_MODE | FS_SET_UID | FS_SET_GID))
+            inode_reply_own_access(op->inode, &answer.attr);
+        else
+            inode_reply_attr(op->inode, &answer.attr);
         inode_note_resized(op->inode, (uint64_t)answer.attr.st_size);
     }
     attr_op_end(op, &answer);
@@ -240,6 +244,7 @@ void fs_setattr(struct fs *fs, uint64_t id, uint64_t handle_id, const struct sta
         return;
     }
     struct attr_op *op = attr_op_new(inode, done, arg);
+    op->set = set;
     struct handle *handle = handle_id ? handle_get(fs, handle_id) : NULL;
     if (handle && handle->content && truncates)
         handle->written = handle->unconfirmed = true;

@@ -119,11 +119,8 @@ static void lookup_reply(struct lookup *lookup)
     struct inode *inode = lookup->inode;
     dir_dentry_note_lookup(lookup->fs, lookup->parent->id, lookup->key, inode);
     path_prefetch_record(lookup->parent, inode);
-    struct open_retry *retry = lookup->whole ? open_retry_of(lookup->fs, lookup->thread) : NULL;
-    if (retry && inode)
-        retry->node = inode->id;
-    else if (retry)
-        retry->until_ns = 0;
+    if (lookup->whole)
+        open_retry_note_lookup(lookup->fs, lookup->thread, inode ? inode->id : 0);
     if (inode) {
         inode->found_by =
             (struct found_by){lookup->thread, hash64(lookup->key), fs_now_ns(lookup->fs)};

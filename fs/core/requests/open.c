@@ -26,6 +26,7 @@ struct opening {
     struct inode *inode; /* held */
     int flags;
     struct fs_caller caller;
+    uint64_t asked_ns;
     struct content *content; /* a reference */
     bool made, closed;       /* closed: created by mknod, without a handle */
     bool is_retry;           /* the kernel has repeated the open after ESTALE */
@@ -45,19 +46,49 @@ static void opening_free(struct opening *opening)
     free(opening);
 }
 
+static void open_retry_end(struct open_retry *retry)
+{
+    list_remove(&retry->link);
+    free(retry);
+}
+
 struct open_retry *open_retry_of(struct fs *fs, uint32_t thread)
 {
-    struct open_retry *retry = &fs->inodes->retries[thread % RETRIES];
-    return retry->thread == thread && fs_now_ns(fs) < retry->until_ns ? retry : NULL;
+    LIST_ITEMS (struct open_retry, retry, &fs->inodes->retries, link) {
+        if (fs_clock_ns(fs) >= retry->until_ns)
+            open_retry_end(retry);
+        else if (retry->thread == thread)
+            return retry;
+    }
+    return NULL;
+}
+
+/* A retry that the kernel denies sends no open. The next lookup of that file begins a new call. */
+void open_retry_note_lookup(struct fs *fs, uint32_t thread, uint64_t node)
+{
+    struct open_retry *retry = open_retry_of(fs, thread);
+    if (retry == NULL)
+        return;
+    retry->node = node;
+    if (node == 0 || (node == retry->refused && ++retry->lookups > 1))
+        open_retry_end(retry);
+}
+
+static void open_retry_begin(struct fs *fs, uint32_t thread, uint64_t node)
+{
+    struct open_retry *retry = open_retry_of(fs, thread);
+    if (retry != NULL)
+        open_retry_end(retry);
+    retry = base_alloc(sizeof *retry);
+    *retry = (struct open_retry){
+        .thread = thread, .until_ns = fs_clock_ns(fs) + RETRY_MS * 1000000ull, .refused = node};
+    list_push_back(&fs->inodes->retries, &retry->link);
 }
 
 static void open_fail(struct opening *opening, int error)
 {
-    struct fs *fs = opening->fs;
-    uint32_t thread = opening->caller.pid;
     if (error == -ESTALE)
-        fs->inodes->retries[thread % RETRIES] =
-            (struct open_retry){thread, fs_now_ns(fs) + RETRY_MS * 1000000ull, 0};
+        open_retry_begin(opening->fs, opening->caller.pid, opening->inode->id);
     answer_error(error, opening->done, opening->arg);
     opening_free(opening);
 }
@@ -67,6 +98,7 @@ static struct opening *opening_new(struct inode *inode, int flags, struct fs_cal
 {
     struct opening *opening = base_alloc(sizeof *opening);
     *opening = (struct opening){.fs = inode->fs, .inode = inode, .flags = flags, .caller = caller};
+    opening->asked_ns = fs_clock_ns(inode->fs);
     opening->done = done;
     opening->arg = arg;
     return opening;
@@ -164,6 +196,19 @@ static void open_on_refreshed(void *arg, int error)
     answer_open(opening);
 }
 
+/* Returns true if the kernel would repeat the open after ESTALE, and that would be recognized. An
+ * NFS server repeats none, and threads outside the mount's PID namespace all have the id 0. */
+static bool is_repeatable(const struct opening *opening)
+{
+    return !opening->fs->config.exports && opening->caller.pid != 0;
+}
+
+static bool needs_new_check(const struct opening *opening, bool needs_size)
+{
+    return inode_is_misjudged(opening->inode, needs_size) ||
+           (inode_was_misjudged(opening->inode, opening->asked_ns) && is_repeatable(opening));
+}
+
 /* Continues the open once the file is loaded and, if necessary, promoted. The kernel has got the
  * attributes before the open, possibly those of an older version, and the reply has none. If they
  * cannot be corrected otherwise, ESTALE makes it look the file up and check permissions again. */
@@ -182,7 +227,7 @@ static void owned(void *arg, int error)
     if (error == -ESTALE && opening->last_try && content_is_lost(content) && !empties)
         error = 0; /* it was there a moment ago */
     bool truncates = (opening->flags & O_TRUNC) != 0;
-    if (error == 0 && !opening->is_retry && inode_is_misjudged(opening->inode, !truncates)) {
+    if (error == 0 && !opening->is_retry && needs_new_check(opening, !truncates)) {
         inode_invalidate_attr(opening->inode); /* an open by handle or in /proc has no lookup */
         error = -ESTALE;
     }
@@ -351,7 +396,7 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
     opening->is_retry = retry != NULL;
     opening->last_try = retry && retry->node == id;
     if (retry)
-        retry->until_ns = 0;
+        open_retry_end(retry);
     if (!inode->control && !is_to_change(opening))
         file_prefetch_note_open(inode);
     if (inode->control) {

@@ -11,6 +11,8 @@
  * second open uses its result, so no program gets ESTALE for a name that other mounts replace
  * rapidly. */
 struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
+/* Records the result of a lookup by a thread that may be retrying; `node` is 0 after an error. */
+void open_retry_note_lookup(struct fs *fs, uint32_t thread, uint64_t node);
 /* Closes a file handle (RELEASE) and publishes its changes if needed. Does not release its
  * locks. */
 void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
