@@ -7,6 +7,7 @@
 files=${1:-10000}
 
 start_counted_cluster
+prepare_removal "$files"
 measure_removal "$files"
 echo "per file: $(per_file "$requests" "$files") requests, $(per_file "$syncs" "$files") syncs"
 ((requests >= 3 * files && syncs > 0)) || fail "the counters miss work: $requests requests, $syncs syncs"

@@ -52,11 +52,14 @@ await_deleted_chunks() { # COUNT
     done
 }
 
-# Creates and removes the files. Sets `requests`, `syncs` and `used_cpu_ms` to the totals of all processes, from the
-# start of rm until the last chunk is deleted. They include the background work of that time.
-measure_removal() { # COUNT
+prepare_removal() { # COUNT
     create_chunked_files "$1" || die "the files cannot be created"
     ts 1 snapshot before-removal >/dev/null || die "no snapshot is taken"
+}
+
+# Removes the files. Sets `requests`, `syncs` and `used_cpu_ms` to the totals of all processes, from the start of rm
+# until the last chunk is deleted. They include the background work of that time.
+measure_removal() { # COUNT
     requests=$(sum_of_nodes requests_served) syncs=$(stat -c %s "$work/syncs") used_cpu_ms=$(cpu_ms)
     rm -rf "$work/m/tree" || die "rm -rf exits with $?"
     await_deleted_chunks "$1"
