@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static uint64_t bit_of(int signal)
@@ -114,13 +115,30 @@ bool caller_is_exiting(uint32_t thread)
     return has_no_files;
 }
 
+/* Returns false if that is unknown. Signal 0 is not delivered. */
+static bool is_thread_of(uint32_t thread, uint32_t process)
+{
+    return syscall(SYS_tgkill, (pid_t)process, (pid_t)thread, 0) == 0;
+}
+
+/* Runs at the close of each empty file, so it avoids /proc/THREAD/status, which is slow. */
 uint64_t caller_program(uint32_t thread)
 {
+    static _Thread_local uint32_t process;
+    char path[32], name[64];
+    if (thread == 0 || !proc_matches_pids())
+        return 0;
+    if (!is_thread_of(thread, process))
+        process = is_thread_of(thread, thread) ? thread : process_of(thread);
     /* Not the link exe, which waits for an exec. Other threads often have names of their own. */
-    char *name = thread_file_read(process_of(thread), "comm");
-    uint64_t hash = name != NULL ? hash64(slice_str(name)) | 1 : 0;
-    free(name);
-    return hash;
+    snprintf(path, sizeof path, "%u/comm", process);
+    int fd = proc_open(path);
+    if (fd < 0)
+        return 0;
+    ssize_t size = read(fd, name, sizeof name - 1);
+    close(fd);
+    name[size > 0 ? size : 0] = '\0';
+    return size > 0 ? hash64(slice_str(name)) | 1 : 0;
 }
 
 int caller_descriptor_inode(uint32_t thread, int fd, uint64_t *ret_inode)
