@@ -34,7 +34,8 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     case CONTENT_MADE:
         inode->named_ns = fs_now_ns(fs); /* earlier reads may have missed the name */
         parent_changed(fs, content->key, content->made_ns);
-        inode_invalidate_attr(inode); /* they were cached without a lease (inodes/attr_lease.c) */
+        if (inode->lookups > 0) /* they were cached without a lease (inodes/attr_lease.c) */
+            inode_invalidate_attr(inode);
         inode_published(inode);
         break;
     case CONTENT_PUBLISHED:
