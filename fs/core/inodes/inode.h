@@ -48,16 +48,17 @@ struct found_by {
 /* What the kernel has of a regular file. It discards a reply with attributes that has raced with a
  * write, a notification or another reply, and does not report that. */
 struct kernel_copy {
-    uint64_t size;        /* its size, unless it has discarded a reply unexpectedly */
-    uint64_t size_min;    /* a certain lower bound of its size */
-    uint64_t access;      /* a hash of its mode, owner and group; 0: unknown */
-    uint64_t acl;         /* a hash of the access ACL that it last asked for; 0: none */
-    uint64_t last_access; /* like `access`, but of the last reply, even if that was discarded */
-    uint64_t last_acl;    /* like `acl`, but kept when the attributes are invalidated */
-    uint64_t changed_ns;  /* when those two last changed, except by its own chmod; 0: never */
-    uint64_t notified_ns; /* when the last notification ended */
-    uint64_t appended;    /* the number of the content's last append that went through its pages */
-    bool is_emptying;     /* the first open discards the pages, and may not have done so yet */
+    uint64_t size;         /* its size, unless it has discarded a reply unexpectedly */
+    uint64_t size_min;     /* a certain lower bound of its size */
+    uint64_t access;       /* a hash of its mode, owner and group; 0: unknown */
+    uint64_t acl;          /* a hash of the access ACL that it last asked for; 0: none */
+    uint64_t last_access;  /* like `access`, but of the last reply, even if that was discarded */
+    uint64_t last_acl;     /* like `acl`, but kept when the attributes are invalidated */
+    uint64_t changed_ns;   /* when those two last changed, except by its own chmod; 0: never */
+    uint64_t notified_ns;  /* when the last notification ended */
+    uint64_t appended;     /* the number of the content's last append that went through its pages */
+    bool size_has_expired; /* by a write since the last reply, so it asks before using the size */
+    bool is_emptying;      /* the first open discards the pages, and may not have done so yet */
     struct kernel_refresh *refresh; /* in progress; NULL: none */
 };
 

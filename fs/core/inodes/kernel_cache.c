@@ -117,6 +117,7 @@ static void fill_reply(struct inode *inode, bool may_be_discarded, struct stat *
     inode_stat(inode, attr);
     inode->told = version_of(inode);
     inode->kernel.size_min = min_u64(inode->kernel.size_min, (uint64_t)attr->st_size);
+    inode->kernel.size_has_expired = false;
     note_permissions(inode, &inode->kernel.last_access, access_of(attr));
     if (may_be_discarded)
         return;

@@ -34,7 +34,8 @@ static void fs_told(struct inode *inode, struct content *content, enum content_e
     case CONTENT_MADE:
         inode->named_ns = fs_now_ns(fs); /* earlier reads may have missed the name */
         parent_changed(fs, content->key, content->made_ns);
-        if (inode->lookups > 0) /* they were cached without a lease (inodes/attr_lease.c) */
+        /* Its attributes were cached without a lease (inodes/attr_lease.c). */
+        if (inode->lookups > 0 && !inode->kernel.size_has_expired)
             inode_invalidate_attr(inode);
         inode_published(inode);
         break;

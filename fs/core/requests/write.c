@@ -250,8 +250,10 @@ static void write_now(struct writing *writing, struct slice data)
     quotas_count_resize(content, before);
     if (append && !handle->direct && !(writing->flags & O_DIRECT))
         handle->inode->kernel.appended = content->logged;
-    if (!writing->writes_back)
+    if (!writing->writes_back) {
         inode_note_extended(handle->inode, writing->kernel_offset + writing->size);
+        handle->inode->kernel.size_has_expired = true;
+    }
     content_lose_privileges(content, writing->set_id_to_clear);
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     if (durable)

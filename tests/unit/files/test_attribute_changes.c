@@ -1,4 +1,5 @@
-/* When other mounts see a chmod, chown or utimes of a file that has unpublished writes. */
+/* When other mounts see a chmod, chown or utimes of a file that has unpublished writes, and what
+ * the kernel may keep of its attributes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -195,6 +196,45 @@ static void an_overwrite_survives_a_chmod_with_an_unknown_outcome(void **state)
     assert_string_equal(cat(reader, "f"), "new");
 }
 
+static unsigned invalidations;
+
+static void count_invalidation(void *arg, uint64_t node)
+{
+    (void)arg;
+    (void)node;
+    invalidations++;
+}
+
+/* Once the file is published, another mount may append to it. */
+static void a_new_file_invalidates_only_a_size_that_the_kernel_trusts(void **state)
+{
+    static const struct {
+        const char *name;
+        int flags;
+        bool writes, stats;
+        unsigned invalidations;
+    } cases[] = {{"empty", 0, false, false, 1},
+                 {"written", 0, true, false, 0},
+                 {"inspected", 0, true, true, 1},
+                 {"exclusive", O_EXCL, false, false, 0}};
+    (void)state;
+    writer->config.invalidate = count_invalidation;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        invalidations = 0;
+        fs_create(writer, FS_ROOT, cases[i].name, 0644, O_RDWR | cases[i].flags, user, keep, NULL);
+        assert_int_equal(ended(), 0);
+        uint64_t node = last.answer.node, handle = last.answer.handle;
+        if (cases[i].writes)
+            assert_int_equal(write_at(writer, handle, 0, "new", 0), 0);
+        if (cases[i].stats) {
+            fs_getattr(writer, node, handle, keep, NULL);
+            assert_int_equal(ended(), 0);
+        }
+        close_file(handle);
+        assert_int_equal(invalidations, cases[i].invalidations);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -205,6 +245,7 @@ int main(void)
         TEST(an_unfinished_overwrite_stays_private),
         TEST(permissions_for_new_contents_do_not_expose_the_old),
         TEST(a_write_clears_a_set_id_bit_that_its_mount_has_not_seen),
+        TEST(a_new_file_invalidates_only_a_size_that_the_kernel_trusts),
         TEST(an_mtime_keeps_its_place_among_the_writes),
         TEST(a_failed_chmod_has_no_effect_and_keeps_the_writes),
         TEST(an_overwrite_survives_a_chmod_with_an_unknown_outcome)};
