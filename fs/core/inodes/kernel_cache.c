@@ -103,8 +103,7 @@ static uint64_t access_of(const struct stat *attr)
     return hash64(slice_of(fields, sizeof fields)) | 1;
 }
 
-/* Updates *last, which is kernel.last_access or kernel.last_acl, and records the time of a change.
- */
+/* Updates kernel.last_access or kernel.last_acl, and records the time of a change. */
 static void note_permissions(struct inode *inode, uint64_t *last, uint64_t hash)
 {
     if (*last != 0 && *last != hash)
