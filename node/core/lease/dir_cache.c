@@ -22,7 +22,7 @@
 enum {
     DIRECTORIES_MAX = 4096,
     TOTAL_ENTRIES_MAX = 1 << 16, /* over all directories, about 250 bytes each */
-    RECORD_BYTES_MAX = 8 << 20,  /* over all records of own puts */
+    RECORD_BYTES_MAX = 1 << 20,  /* over all records of own puts; more would slow creates */
     ENTRIES_MIN = 64,            /* the smallest page worth prefetching */
     ENTRIES_PER_GET = 32,        /* this many entries cost little more than one get */
     TRIAL_ENTRIES = 4096,        /* beyond this, cache hits must pay for the prefetching */

@@ -317,7 +317,7 @@ static void watch_sees_the_next_change(void **state)
 static void oldest_values_are_evicted(void **state)
 {
     (void)state;
-    enum { SIZE = 60 << 10, FILES = (9 << 20) / SIZE };
+    enum { SIZE = 60 << 10, FILES = (2 << 20) / SIZE };
     char key[24], *value = calloc(SIZE + 1, 1);
     memset(value, 'x', SIZE);
     for (unsigned i = 0; i < FILES; i++) {
