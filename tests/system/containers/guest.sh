@@ -9,16 +9,19 @@ kvm_works() {
         -kernel "$built/vmlinuz" -append "console=ttyS0 panic=-1" </dev/null 2>&1 | grep -q 'Unable to mount root'
 }
 
+# Prints QEMU's accelerator. TOYSTORE_ACCELERATOR=tcg saves the test of KVM.
+choose_accelerator() { echo "${TOYSTORE_ACCELERATOR:-$(kvm_works && echo kvm || echo tcg)}"; }
+
 # start_guest [FILE...]: boots it, with these files, the package and the shipped YAML files in /test.
 start_guest() {
-    local file files=() accelerator=tcg
-    ! kvm_works || accelerator=kvm
+    local file files=() accelerator
+    accelerator=$(choose_accelerator)
     echo "the guest runs with $accelerator"
     for file in "$built/toystore.deb" "$shipped"/*.yaml "$@"; do
         files+=(-C "$(realpath "${file%/*}")" "${file##*/}")
     done
     tar -chf "$work/files.tar" "${files[@]}" || die "cannot pack the guest's files"
-    qemu-system-x86_64 -accel $accelerator -m 3G -nodefaults -display none -no-reboot \
+    qemu-system-x86_64 -accel "$accelerator" -m 3G -nodefaults -display none -no-reboot \
         -serial "file:$work/console.log" -kernel "$built/vmlinuz" -initrd "$built/initrd.img" \
         -append "root=/dev/vda rw init=/guest_init console=ttyS0 quiet panic=-1 mitigations=off net.ifnames=0" \
         -drive "file=$built/guest.ext4,format=raw,if=virtio,snapshot=on" \

@@ -12,14 +12,12 @@ top=$(realpath "$here/../../..")
 # shellcheck source=fs/containers/bootstrap.sh
 . "$top/fs/containers/bootstrap.sh"
 out=$(realpath "$BUILD")/containers
-lock_build "$out"
-stage=$(mktemp -d)
-trap 'rm -rf --one-file-system "$stage"' EXIT
+# shellcheck source=tests/system/lib/guest_image.sh
+. "$here/../lib/guest_image.sh"
 
 build_image() {
-    mkdir "$stage/programs" "$stage/image"
-    cp "${programs[@]}" "$stage/programs"
-    mv "$(REAL_DEPENDS=1 bash "$here/../boot/package.sh" "$top" "$stage/programs" "$stage")" "$out/toystore.deb"
+    build_package
+    mkdir "$stage/image"
     local image expected
     image=$(PACKAGE=$out/toystore.deb "$top/fs/image" "$stage/image")
     expected=$(dpkg-deb --show --showformat "toystore_\${Version}_\${Architecture}.tar" "$out/toystore.deb")
@@ -29,33 +27,11 @@ build_image() {
 }
 
 build_guest() {
-    local packages=linux-image-cloud-amd64,kmod,iproute2,iptables,socat,mount,procps,curl,acl
-    packages+=,docker.io,docker-compose,containerd,containernetworking-plugins
-    mkdir -p "$stage/files/etc/initramfs-tools/conf.d"
-    printf 'MODULES=list\nCOMPRESS=gzip\nCOMPRESSLEVEL=1\n' >"$stage/files/etc/initramfs-tools/conf.d/small"
-    printf '%s\n' virtio_pci virtio_blk ext4 >"$stage/files/modules"
-    # shellcheck disable=SC2016 # the shell of the hook expands $1
-    (cd "$stage/files" && bootstrap "$stage/root" --include="$packages,$(dependencies_of "$out/toystore.deb")" \
-        --essential-hook='sync-in etc /etc' --essential-hook='mkdir -p "$1/usr/share/initramfs-tools/modules.d"' \
-        --essential-hook='upload modules /usr/share/initramfs-tools/modules.d/guest') >"$out/guest.log" 2>&1 ||
-        setup_die "mmdebstrap failed; see $out/guest.log"
+    bootstrap_guest iproute2,iptables,socat,procps,curl,acl,docker.io,docker-compose,containerd,containernetworking-plugins
     install -m 755 "$here/guest_init" "$stage/root/guest_init"
-    mv "$stage"/root/boot/vmlinuz-* "$out/vmlinuz"
-    mv "$stage"/root/boot/initrd.img-* "$out/initrd.img"
-    rm -f "$out/guest.ext4"
-    mke2fs -q -t ext4 -d "$stage/root" "$out/guest.ext4" 8G
+    make_root_disk "$out/guest.ext4" 8G
 }
 
-# update NAME FILE...: runs build_NAME if the files have changed since its last run.
-update() {
-    local sum
-    sum=$(cat "${@:2}" | sha256sum)
-    [ "$sum" != "$(cat "$out/$1.sum" 2>/dev/null)" ] || return 0
-    rm -f "$out/$1.sum"
-    "build_$1"
-    echo "$sum" >"$out/$1.sum"
-}
-
-programs=("$BUILD"/{fs/toystored,fs/mount.toystore,fs/cli/toystore})
-update image "${programs[@]}" "$top"/fs/{image,package,containers/bootstrap.sh,containers/toystore*,containers/provision/*,service/*}
-[ "$1" = image ] || update guest "$0" "$here/guest_init" <(dependencies_of "$out/toystore.deb")
+update image "${package_sources[@]}" "$top"/fs/{image,containers/bootstrap.sh,containers/toystore*,containers/provision/*}
+[ "$1" = image ] ||
+    update guest "$0" "$here"/{guest_init,../lib/guest_image.sh} <(dependencies_of "$out/toystore.deb")

@@ -1,6 +1,5 @@
 # shellcheck shell=bash
-# Runs the commands of the guides in man/. The caller defines `on ADDRESS COMMAND`, and shows $work at
-# /run/work on each machine.
+# Runs the commands of the guides in man/. The caller defines `on ADDRESS COMMAND`.
 : "${work:?}" "${top:?}"
 
 guide() { python3 "$top/tests/system/manual/guide.py" "$@"; }
@@ -15,7 +14,7 @@ run_step() {
         sed -i "s/$word/${placeholders[$word]}/g" "$step"
     done
     for address in $(tr -c '0-9.' ' ' <<<"$first"); do
-        on "$address" timeout 200 bash -e -o pipefail "/run/work${step#"$work"}" </dev/null &
+        on "$address" "timeout ${step_seconds:-200} bash -e -o pipefail -c $(printf %q "$(<"$step")")" </dev/null &
         pid=$!
         if [[ $first == *"one at a time" ]]; then wait "$pid" || return; else pids+=("$pid"); fi
     done
