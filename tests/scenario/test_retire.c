@@ -259,11 +259,66 @@ static void it_needs_a_majority(void **state)
     cluster_kill(client);
     cluster_run_ms(3 * DEAD_MS);
     assert_int_equal(in_force(1), 0);
-    assert_true(cluster_says(0, "status", "\"sessions_retiring\": 1"));
+    assert_true(cluster_says(0, "status", "\"sessions_retiring\": 0"));
     cluster_restart(1);
     cluster_run_ms(DEAD_MS);
     assert_int_equal(in_force(2), 2);
     cluster_stop();
+}
+
+/* Cuts the first `count` nodes off from everything, for longer than a client may be silent. If
+ * `is_awaited`, node 0 keeps asking whether the client has ended, as for a lock. The nodes find each
+ * other again before they find the client. */
+static void cut_off_nodes(unsigned count, unsigned extra_ms, bool is_awaited)
+{
+    struct toystore_request ended = {.type = TOYSTORE_ENDED, .deadline_ms = 200};
+    start(3);
+    ended.op = op_to_public((struct op_id){old_session, 1});
+    for (unsigned node = 0; node < count; node++)
+        for (unsigned other = node + 1; other <= client; other++)
+            cluster_cut(node, other);
+    for (uint64_t end_us = cluster_now_us() + (2 * DEAD_MS + extra_ms) * 1000ull;
+         cluster_now_us() < end_us; cluster_run_ms(100))
+        if (is_awaited)
+            assert_int_not_equal(cluster_call(0, &ended)->status, TOYSTORE_OK);
+    cluster_heal();
+    for (unsigned node = 0; count == 3 && node < 3; node++)
+        cluster_cut(node, client);
+    cluster_run_ms(DEAD_MS / 4);
+    cluster_heal();
+    cluster_run_ms(2 * DEAD_MS);
+    assert_int_equal(noted(3), 0);
+    cluster_stop();
+}
+
+static void a_node_that_was_cut_off_retires_no_running_client(void **state)
+{
+    (void)state;
+    for (unsigned extra_ms = 0; extra_ms < 1000; extra_ms += 200) {
+        cut_off_nodes(1, extra_ms, false);
+        cut_off_nodes(1, extra_ms, true);
+    }
+}
+
+/* Either of two replicas meets every quorum. */
+static void nor_does_one_of_two_nodes(void **state)
+{
+    (void)state;
+    cluster_copies(2);
+    start(2);
+    cluster_cut(0, 1);
+    cluster_cut(0, client);
+    cluster_run_ms(2 * DEAD_MS);
+    assert_true(cluster_says(0, "status", "\"sessions_retiring\": 0"));
+    cluster_stop();
+    cluster_copies(0);
+}
+
+static void an_outage_of_the_network_retires_no_client(void **state)
+{
+    (void)state;
+    cut_off_nodes(3, 0, false);
+    cut_off_nodes(3, 0, true);
 }
 
 int main(void)
@@ -281,6 +336,9 @@ int main(void)
         cmocka_unit_test(a_newcomer_learns_it_with_its_partitions),
         cmocka_unit_test(it_is_kept_over_restarts),
         cmocka_unit_test(it_needs_a_majority),
+        cmocka_unit_test(a_node_that_was_cut_off_retires_no_running_client),
+        cmocka_unit_test(nor_does_one_of_two_nodes),
+        cmocka_unit_test(an_outage_of_the_network_retires_no_client),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

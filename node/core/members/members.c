@@ -103,6 +103,12 @@ bool members_alive(const struct core *core, node_id id)
     return id == core->id || (m != NULL && state_is_alive(m->member->state));
 }
 
+bool members_alive_for(const struct core *core, node_id id, uint64_t span_us)
+{
+    return members_alive(core, id) &&
+           (id == core->id || core->now_us - members_get(core, id)->found_us >= span_us);
+}
+
 size_t members_count(const struct core *core)
 {
     return core->members->count;

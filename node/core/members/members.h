@@ -15,6 +15,8 @@ const struct member *members_find(const struct core *core, node_id id); /* NULL:
  * removed or silent. Returns NULL if the name is unknown. */
 const char *members_name(const struct core *core, node_id id);
 bool members_alive(const struct core *core, node_id id); /* alive or suspect; self: true */
+/* Like members_alive(), if that has been true for the last `span_us` without a break. */
+bool members_alive_for(const struct core *core, node_id id, uint64_t span_us);
 size_t members_count(const struct core *core);           /* members known, self included */
 size_t members_alive_count(const struct core *core);     /* self included */
 const struct member *members_at(const struct core *core, size_t index); /* 0 is self */

@@ -38,6 +38,7 @@ struct member_entry {
 
     struct timer forget; /* dead clients */
     uint64_t lost_us;    /* when it last ceased to be alive; 0: not since this process started */
+    uint64_t found_us;   /* when it last became alive after it had been dead or unknown */
 
     int64_t clock_ahead_us; /* of this node's, as last heard */
     bool clock_heard, clock_told; /* told: that it is far ahead */

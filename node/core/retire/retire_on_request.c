@@ -9,6 +9,7 @@
 #include "core/retire/retire.h"
 #include "core/retire/retire_delay.h"
 #include "core/retire/retire_priv.h"
+#include "core/view/view.h"
 
 uint64_t retire_delay_ms(uint64_t probe_interval_ms)
 {
@@ -60,7 +61,8 @@ void retire_handle_ended(struct core *core, const struct rpc_request *request)
     bool alive = owner && members_alive(core, owner->id);
     if (!ended && !alive) {
         uint64_t since_us = owner ? owner->state_since_us : requested_since(core, &in.session);
-        if (core->now_us - since_us >= retire_delay_us(core))
+        if (core->now_us - since_us >= retire_delay_us(core) &&
+            view_connected_for(core, retire_delay_us(core)))
             core->hooks->session_over(core, &in.session, owner ? owner->name : "an earlier process",
                                       SESSION_SILENT);
     }

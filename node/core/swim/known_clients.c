@@ -10,7 +10,7 @@ void known_clients_put(const struct core *core, struct batch *batch)
     struct buf value = {0};
     for (size_t i = 1; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
-        /* One that counts as dead may only be cut off, and is forgotten within a minute. */
+        /* One that counts as dead may only be cut off, and is usually forgotten in a minute. */
         if (member->storing || member->state == TOYSTORE_LEFT)
             continue;
         wire_put_BYTES(&value, slice_str(member->rpc.host));

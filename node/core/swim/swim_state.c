@@ -2,6 +2,7 @@
  * incarnation only, suspect and dead with an equal one too; a suspicion lasts the shorter the more
  * members confirm it. */
 #include "core/swim/swim_priv.h"
+#include "core/view/view.h"
 
 static const char *state_word(enum toystore_member_state state)
 {
@@ -46,9 +47,15 @@ static void set_state(struct core *core, struct member_entry *m, enum toystore_m
              state_word(state));
 }
 
+/* A node that was cut off has seen every client die, and must not retire them when it returns. */
 static void forget_client(struct core *core, struct timer *timer)
 {
     struct member_entry *m = container_of(timer, struct member_entry, forget);
+    if (core->config.storing && m->own.state == TOYSTORE_DEAD &&
+        !view_connected_for(core, CLIENT_FORGET_PROBES * swim_interval_us(core))) {
+        timer_set(core, timer, core->now_us + swim_interval_us(core), forget_client);
+        return;
+    }
     core->hooks->session_over(core, &m->own.session, m->own.name, SESSION_SILENT);
     members_forget(core, m);
     swim_save_later(core);
@@ -151,8 +158,10 @@ static void hear_alive(struct core *core, struct member_entry *m, const struct n
     m->heard = true;
     set_state(core, m, TOYSTORE_ALIVE);
     gossip_queue(core, m);
-    if (!was_alive)
+    if (!was_alive) {
+        m->found_us = core->now_us;
         probe_newcomer(core, m->own.id);
+    }
     swim_event(core, was_alive ? TOYSTORE_UPDATE : TOYSTORE_JOIN, m);
 }
 

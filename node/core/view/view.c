@@ -344,6 +344,23 @@ void view_note_lost_state(struct core *core, uint32_t partition, bool set_back)
     slot->speaks_coming = false;
 }
 
+bool view_connected_for(const struct core *core, uint64_t span_us)
+{
+    bool has_majority = false;
+    for (uint32_t partition = 0; partition < view_ring_size(core); partition++) {
+        struct electorate electorate;
+        uint32_t alive = 0;
+        view_electorate(core, partition, 0, 0, &electorate);
+        for (unsigned i = 0; i < electorate.member_count; i++)
+            if (members_alive_for(core, electorate.members[i], span_us))
+                alive |= (uint32_t)1 << i;
+        if (!electorate_has(&electorate, alive, QUORUM_MEET))
+            return false;
+        has_majority |= electorate_has(&electorate, alive, QUORUM_MAJORITY);
+    }
+    return has_majority;
+}
+
 bool view_reachable(const struct core *core, uint32_t partition, node_id id)
 {
     const struct slot *slot = &core->views->slots[partition];

@@ -130,6 +130,9 @@ uint32_t view_first(const struct core *core, const struct electorate *electorate
 
 /* Can this owner be asked for the partition: rpc_reachable and not known to be mute for it. */
 bool view_reachable(const struct core *core, uint32_t partition, node_id id);
+/* Returns true if this node has seen F replicas of every partition, and a majority of some partition,
+ * alive for the last `span_us`. Otherwise its own network may be why a member was silent. */
+bool view_connected_for(const struct core *core, uint64_t span_us);
 void view_note_mute(struct core *core, uint32_t partition, node_id id);
 void view_note_speaks(struct core *core, uint32_t partition,
                       node_id id); /* before that note ends */
