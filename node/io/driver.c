@@ -6,6 +6,7 @@
  * are carried out, the commits among them in one store write, whose results are events again,
  * until nothing is left; then each connection's frames leave in one write, and the loop waits. */
 #include "base/block_cache.h"
+#include "base/clock.h"
 #include "core/admin_log/admin_log.h"
 #include "core/retire/retire.h"
 #include "io/driver_priv.h"
@@ -15,9 +16,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* The core's clock also counts the time that the machine sleeps, because leases expire meanwhile. */
 static uint64_t now_us(void)
 {
-    return uv_hrtime() / 1000;
+    return clock_ns(CLOCK_BOOTTIME) / 1000;
 }
 
 static int64_t wall_us(void)

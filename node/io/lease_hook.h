@@ -16,7 +16,7 @@ typedef void lease_hook_fn(void *arg, uint64_t hash);
 void lease_hook_set(struct driver *driver, lease_hook_fn *ended, void *arg);
 
 /* Like lease_report_find(), but finds nothing once the node is stopping, or while it remembers a
- * sloppy put of the key. */
+ * sloppy put of the key. `until_us` is by the clock of toystore_now_ns(). */
 bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret);
 
 #endif

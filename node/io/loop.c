@@ -3,6 +3,7 @@
  *
  * Enters from node/libtoystore.c and the mount; leaves to the core as EVENT_CALL, and to their
  * callbacks. */
+#include "base/clock.h"
 #include "io/driver_priv.h"
 #include "io/lease_hook.h"
 #include "io/open_files_hook.h"
@@ -128,8 +129,15 @@ static bool leases_void(const struct driver *driver)
 
 bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret)
 {
-    return !leases_void(driver) && !own_has(driver->core, key) &&
-           lease_report_find(driver->core, key, ret);
+    if (leases_void(driver) || own_has(driver->core, key) ||
+        !lease_report_find(driver->core, key, ret))
+        return false;
+    /* Read in this order, the clocks can only overstate the time that the machine has slept. */
+    uint64_t awake_us = clock_ns(CLOCK_MONOTONIC) / 1000, now_us = clock_ns(CLOCK_BOOTTIME) / 1000;
+    if (ret->until_us <= now_us)
+        return false;
+    ret->until_us = awake_us + (ret->until_us - now_us);
+    return true;
 }
 
 void embed_report_leases(struct embed *embed)

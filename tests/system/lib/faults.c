@@ -17,6 +17,8 @@
  *               "slow-to-scan"; scans of the records are not delayed
  * FAULTS_SLEPT  a file: nanosleep() only advances the monotonic clock, and the file's size becomes
  *               the total in seconds. This is for a command with one thread that polls.
+ * FAULTS_ASLEEP a file with a number: the machine has slept for so many milliseconds, which the
+ *               monotonic clock has not counted
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead
  *
  * TOYSTORE_CLOCK_SHIFT_US puts the wall clock further ahead, for every process of a test; see
@@ -359,7 +361,21 @@ static long long ahead_s(void)
 {
     return 0;
 }
+
+static long long asleep_us(void)
+{
+    return 0;
+}
 #else
+static long long asleep_us(void)
+{
+    char text[64];
+    int saved = errno;
+    long long ms = text_of("FAULTS_ASLEEP", text, sizeof text) ? atoll(text) : 0;
+    errno = saved;
+    return ms * 1000;
+}
+
 /* Read again every 20 ms: a node looks at its clock with each event. */
 static long long ahead_s(void)
 {
@@ -384,7 +400,7 @@ int clock_gettime(clockid_t clock, struct timespec *now)
     if (status == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
         *now = add_us(*now, shift_us + ahead_s() * 1000000);
     else if (status == 0 && clock == CLOCK_MONOTONIC)
-        *now = add_us(*now, slept_us);
+        *now = add_us(*now, slept_us - asleep_us());
     return status;
 }
 

@@ -1,6 +1,7 @@
 mount_tests = [
   'acl',
   'alone',
+  'asleep',
   'background',
   'below',
   'callers',
