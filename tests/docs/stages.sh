@@ -20,6 +20,10 @@ release system upgrade
 restores system accidents
 reader system open_files
 guest system kernels
+machines_faults system machines
+machines_upgrade system machines
+machines_arm64 system machines
+exports system machines
 keys system s3
 later system added_later
 soak soak snapshots
@@ -54,6 +58,9 @@ declare -A tests_of=(
     [system-accidents]='plain/restores'
     [system-open]='plain/reader'
     [system-kernels]='plain/guest'
+    [machines-faults]='plain/machines_faults'
+    [machines-releases]='plain/machines_upgrade plain/machines_arm64'
+    [machines-exports]='plain/exports'
     [system-other]='plain/keys plain/later'
 )
 mapfile -t stages < <(sed -n 's/^\([^# ]\+\) .*/\1/p' tests/stages.txt)
@@ -65,17 +72,20 @@ for stage in "${stages[@]}"; do
     built "${tests_of[$stage]} $([ "$stage" != system-release ] || echo plain/releases)"
 done
 
+run 0 '4 passed, 0 failed' tests/run --machines --strict
+ran 'plain/machines_faults plain/machines_upgrade plain/machines_arm64 plain/exports'
+
 # A stage that fails does not stop the others, and repeats nothing.
-PLAN_disk=1 run 1 '23 passed, 1 failed' tests/run --all --strict
+PLAN_disk=1 run 1 '27 passed, 1 failed' tests/run --all --strict
 ran "${tests_of[*]}"
 [ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
-[ "$(tail -n 1 out)" = '23 passed, 1 failed' ] || fail "the totals are not the last line"
+[ "$(tail -n 1 out)" = '27 passed, 1 failed' ] || fail "the totals are not the last line"
 
 # A suite selects its tests in every stage, or in the given ones.
 run 0 '3 passed, 0 failed' tests/run fuzz
 ran 'plain/decoder sanitized/decoder libfuzzer/decoder'
 run 0 '1 passed, 0 failed' tests/run --stage address fuzz
 ran 'sanitized/decoder'
-run 0 '11 passed, 0 failed' tests/run --long system
-started 'disk rollback leaves mirror release restores reader guest keys later soak'
+run 0 '15 passed, 0 failed' tests/run --long system
+started 'disk rollback leaves mirror release restores reader guest machines machines machines exports keys later soak'
 finish

@@ -23,6 +23,7 @@ usage: tests/run [--all | --long] [--strict] [--lint] [--stage STAGE]... [SUITE 
        tests/run --failed [--strict] [--lint]
        tests/run --platforms [STAGE...]
        tests/run --containers [--strict]
+       tests/run --machines [--strict]
 
 Without arguments, run the tests that cover every feature in 8 to 16 minutes on 2 cores. A system test
 that fails is repeated once, alone; if it then passes, it is listed as flaky. No other run repeats a test.
@@ -40,6 +41,8 @@ $(stage_names | xargs | fold -s -w 90 | sed 's/^/               /; s/ $//')
   --platforms  test Debian 13, clang, _FORTIFY_SOURCE, musl and aarch64; see tests/platforms
   --containers test the image, the Compose files and the Kubernetes provisioner, with Docker and the kubelet
                in a QEMU guest. It needs root, and takes etcd and the Kubernetes programs from PATH.
+  --machines   run the stages machines-*: faults, upgrades, NFS and SMB on virtual machines, and an arm64
+               node. It needs root, and uses KVM if that works.
   SUITE        run only the tests of this suite, in every stage: ${all_suites[*]}
   system/FOLDER  run only the system tests of this folder of tests/system, such as system/s3
 
@@ -74,6 +77,10 @@ parse_arguments() {
         --lint) lint=1 ;;
         --strict) strict=1 ;;
         --containers) containers=1 ;;
+        --machines)
+            all=1
+            mapfile -t -O ${#stages[@]} stages < <(stage_names | grep '^machines-')
+            ;;
         --failed) failed=1 ;;
         --help)
             usage

@@ -10,6 +10,8 @@
 top=$(realpath "$(dirname "$0")/../../..")
 # shellcheck source=tests/system/manual/follow.sh
 . "$top/tests/system/manual/follow.sh"
+# shellcheck source=tests/system/lib/release_package.sh
+. "$top/tests/system/lib/release_package.sh"
 unset XDG_STATE_HOME TMPDIR
 
 [ "$(awk '{sum += $3} END {print sum}' /proc/self/uid_map)" != 1 ] || skip "booting systemd needs root"
@@ -151,17 +153,6 @@ make_package() {
     mkdir "$work/new"
     ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$work/new"
     "$top/tests/system/boot/package.sh" "$top" "$work/new" "$work/new" >"$work/package.log" 2>&1 || die "no package"
-}
-
-# make_release_package PROTOCOL: builds the package of that release (build_release.sh), as /run/work/old/*.deb.
-make_release_package() {
-    local programs release
-    programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD" "$1") || exit
-    release=$(basename "$(dirname "$programs")")
-    mkdir "$work/old"
-    ln -s "$programs"/* "$work/old"
-    git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service node/release | tar -x -C "$work/old"
-    "$top/tests/system/boot/package.sh" "$work/old" "$programs" "$work/old" >"$work/package.log" 2>&1 || die "no old package"
 }
 
 # must ADDRESS COMMAND

@@ -131,8 +131,9 @@ class Writer(threading.Thread):
                     request.unlink()
                 self.run_round(number, choices)
             except CallFailed:
-                continue
-            note(f"rounds-{self.address}", "")
+                time.sleep(5 * PAUSE_S)
+            else:
+                note(f"rounds-{self.address}", "")
 
 
 all_files = []
