@@ -3,6 +3,7 @@
 #include "client/remote_priv.h"
 #include "fs/core/open/census.h"
 
+#include "base/clock.h"
 #include "client/dial.h"
 #include "client/results.h"
 #include "client/waiting.h"
@@ -19,6 +20,8 @@
 
 enum {
     READ_SIZE = 1 << 18,
+    /* Below the node's CONNECT_TIMEOUT_MS, which a busy node counts from the start of its turn. */
+    HANDSHAKE_SLOW_MS = 2000,
     SENT_KEPT_MAX = 4 << 20 /* bytes that stay in the output buffer, unless more are unsent */
 };
 
@@ -327,6 +330,19 @@ static bool take_sealed(struct remote *remote, struct slice bytes)
                               "the node has another secret; give its secret with --secret-file");
 }
 
+/* Records why the node has closed the connection during the TLS handshake, and returns false. A
+ * node without a secret does so at once. A node with the right secret does so if the handshake
+ * takes several seconds, and then a retry may succeed. */
+static bool handshake_was_closed(struct remote *remote)
+{
+    if (monotonic_ms() - remote->connected_ms >= HANDSHAKE_SLOW_MS)
+        return remote_lost(remote, "authentication took too long; the node, this machine or the "
+                                   "network may be overloaded, so try again");
+    return remote_turned_away(
+        remote,
+        "the node has another secret, or none; check --secret-file and /etc/toystore/secret");
+}
+
 static bool read_some(struct remote *remote)
 {
     static uint8_t sealed[READ_SIZE];
@@ -336,9 +352,7 @@ static bool read_some(struct remote *remote)
     if (n < 0)
         return errno == EAGAIN || errno == EINTR || remote_lost(remote, strerror(errno));
     if (n == 0 && remote->tls && !tls_ready(remote->tls))
-        return remote_turned_away(
-            remote,
-            "the node has another secret, or none; check --secret-file and /etc/toystore/secret");
+        return handshake_was_closed(remote);
     if (n == 0)
         return remote_lost(remote, "the node closed the connection");
     if (remote->tls == NULL)
@@ -423,6 +437,7 @@ static struct remote *open_with(const char *node, const struct guard *with, unsi
         return NULL;
     struct remote *remote = base_alloc(sizeof *remote);
     remote->fd = fd;
+    remote->connected_ms = monotonic_ms();
     snprintf(remote->node, sizeof remote->node, "%s", node);
     remote_be_patient(remote, patience_ms);
     list_init(&remote->pending);

@@ -31,6 +31,7 @@ struct remote {
     int fd;
     struct tls *tls;   /* NULL: the cluster has no secret */
     struct buf sealed; /* `out` after encryption */
+    uint64_t connected_ms;
     struct session session;
     uint64_t sequence, timers;
     uint32_t ids;
