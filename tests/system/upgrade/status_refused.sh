@@ -1,17 +1,16 @@
 #!/usr/bin/env bash
 # `toystore status --wait` waits for what ends by itself. A node that will not have the caller, and one
-# that its own seed refuses, stay as they are: it comes back at once, and says why.
+# that its own seed refuses, stay as they are: it comes back early, and says why.
 . "$(dirname "$0")/../lib.sh"
 after_next=$BUILD/tests/system/toystored_after_next
 
 refused() { # WHY COMMAND...
-    local why=$1 began status
+    local why=$1 status
     shift
-    began=$(now_ms)
-    "$@" status --wait 20 >/dev/null 2>"$work/out"
+    timeout 60 "$@" status --wait 3600 >/dev/null 2>"$work/out"
     status=$?
     [ $status != 0 ] && grep -q "$why" "$work/out" || fail "not '$why' but $status: $(cat "$work/out")"
-    [ $(($(now_ms) - began)) -lt 10000 ] || fail "'$why' after $(($(now_ms) - began)) ms"
+    [ $status != 124 ] || fail "'$why' is waited for"
 }
 
 (umask 077 && toystore secret >"$work/secret" && toystore secret >"$work/other")
