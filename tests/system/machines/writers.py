@@ -70,8 +70,9 @@ class Writer(threading.Thread):
     def ask_agent(self, request):
         if not self.agent:
             port = str(2200 + int(self.address.split(".")[-1]))
-            self.agent = subprocess.Popen(["ssh", "-F", WORK / "ssh_config", "-p", port, "machine",
-                                           "python3 /test/file_agent.py /mnt/toy/writers"],
+            # Without the test's shared connection, ssh fails at once instead of waiting for a machine that boots.
+            self.agent = subprocess.Popen(["ssh", "-F", WORK / "ssh_config", "-o", "ProxyCommand=false", "-p", port,
+                                           "machine", "python3 /test/file_agent.py /mnt/toy/writers"],
                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         try:
             self.agent.stdin.write(json.dumps(request).encode() + b"\n")
