@@ -24,17 +24,17 @@ services:
     <<: *node
     environment: {<<: *environment, TOYSTORE_NAME: node1}
     ports: ["9001:9000"]
-    volumes: ["node1:/data"]
+    volumes: ["node1:/data", "scratch:/var/tmp"]
   node2:
     <<: *node
     environment: {<<: *environment, TOYSTORE_NAME: node2}
     ports: ["9002:9000"]
-    volumes: ["node2:/data"]
+    volumes: ["node2:/data", "scratch:/var/tmp"]
   node3:
     <<: *node
     environment: {<<: *environment, TOYSTORE_NAME: node3}
     ports: ["9003:9000"]
-    volumes: ["node3:/data"]
+    volumes: ["node3:/data", "scratch:/var/tmp"]
 
 secrets:
   secret:
@@ -44,3 +44,4 @@ volumes:
   node1:
   node2:
   node3:
+  scratch: # for the temporary files of large commands, such as backups

@@ -15,8 +15,10 @@ services:
       TOYSTORE_SECRET_KEY: ${TOYSTORE_SECRET_KEY:-}
     volumes:
       - data:/data
+      - scratch:/var/tmp # for the temporary files of large commands, such as backups
     read_only: true
     cap_drop: [ALL]
 
 volumes:
   data:
+  scratch:

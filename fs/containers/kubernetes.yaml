@@ -112,6 +112,7 @@ spec:
             - {name: host, mountPath: /host, readOnly: true, mountPropagation: HostToContainer}
             - {name: secret, mountPath: /etc/toystore, readOnly: true}
             - {name: scratch, mountPath: /tmp}
+            - {name: scratch, mountPath: /var/tmp} # for the temporary files of large commands, such as clones
       volumes:
         - name: store
           hostPath: {path: /mnt/toy, type: Directory}

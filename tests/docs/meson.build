@@ -10,6 +10,7 @@ test('released_protocol', files('released_protocol.sh'), suite: 'docs', args: so
 test('release', files('release.sh'), suite: 'docs', args: source)
 test('content_owner', files('content_owner.sh'), suite: 'docs', args: source)
 test('proc_access', files('proc_access.sh'), suite: 'docs', args: source)
+test('temporary_space', files('temporary_space.sh'), suite: 'docs', args: source)
 test('rooms_core', files('rooms.sh'), suite: 'docs',
   args: [source, 'node/core', 'node/README.md', core_lib])
 test('rooms_fs', files('rooms.sh'), suite: 'docs', args: [source, 'fs', 'fs/README.md', fs_lib])

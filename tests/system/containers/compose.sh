@@ -23,12 +23,16 @@ s3() { # PORT/PATH [ARGUMENTS OF CURL]
         http://10.0.2.15:$*"
 }
 inspect() { guest "docker inspect -f '$1' \$(docker ps -q -f 'name=$2')"; }
+has_temporary_disk() { # CONTAINER
+    prints ext2/ext3 guest "docker exec \$(docker ps -q -f name=$1) sh -c 'touch /var/tmp/probe && stat -f -c %T /var/tmp'"
+}
 is_well() { guest "docker exec \$(docker ps -q -f name=node1) toystore status --wait 120" | grep '3 of 3 nodes.*all is well'; }
 
 # ---- one node ----
 compose compose.yaml up -d || die "compose up"
 eventually prints healthy inspect '{{.State.Health.Status}}' toystore || die "the node is not healthy"
 s3 9000/photos -X PUT && s3 9000/photos/a -X PUT -d one || fail "S3 of one node"
+has_temporary_disk toystore || fail "one node has no disk for temporary files"
 compose compose.yaml down && compose compose.yaml up -d || die "compose down and up"
 eventually prints one s3 9000/photos/a || fail "the object is gone"
 compose compose.yaml down -v
@@ -43,6 +47,7 @@ cluster() { compose compose-cluster.yaml -f quiet.yaml "$@"; }
 cluster up -d || die "compose up of the cluster"
 eventually is_well || die "the cluster is not well: $(cluster logs --tail 10)"
 eventually s3 9001/photos -X PUT && s3 9002/photos/a -X PUT -d three || fail "S3 of the cluster"
+has_temporary_disk node3 || fail "the cluster has no disk for temporary files"
 addresses() { inspect '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' node; }
 before=$(addresses)
 subnet=$(guest "docker network inspect -f '{{(index .IPAM.Config 0).Subnet}}' t_default")
@@ -54,10 +59,11 @@ prints three s3 9003/photos/a || fail "the object is gone from the cluster"
 cluster down -v
 
 # ---- the host's network, as for a real cluster ----
-guest 'docker run -d --name real --no-healthcheck --network host -v real:/data -v /test/secret:/run/secret:ro \
+guest 'docker run -d --name real --read-only --no-healthcheck --network host -v real:/data -v /test/secret:/run/secret:ro \
     -e TOYSTORE_SECRET_FILE=/run/secret \
     -e TOYSTORE_HOST=10.0.2.15 -e TOYSTORE_SEED=10.0.2.15 -e TOYSTORE_EXPECT=1 localhost/toystore' || die "docker run"
 eventually guest 'docker exec real toystore status' || fail "with the host's network: $(guest 'docker logs real')"
+has_temporary_disk real || fail "a read-only container has no disk for temporary files"
 guest 'toystore --node 10.0.2.15 ring' | grep -q secret || fail "the node does not use the secret"
 guest 'docker stop -t 60 real' && prints 0 guest 'docker wait real' || fail "docker stop"
 

@@ -28,12 +28,16 @@ mkdir -m 755 "$work/secrets"
 name_hosts() { printf '127.0.0.1 localhost\n%s box1\n%s box2\n%s box3\n' "$@" >"$work/hosts"; }
 name_hosts "$(host 1)" "$(host 2)" "$(host 3)"
 
-# start NAME [VARIABLE=VALUE...] [-- ARGUMENT...]: a read-only container with the volume $work/NAME/data.
+# start NAME [VARIABLE=VALUE...] [-- ARGUMENT...]: a read-only container. As in Docker, each volume of the image, such
+# as $work/NAME/data, begins as a copy of the image's directory.
+mapfile -t image_volumes < <(jq -r '.config.Volumes | keys[]' "$config")
 start() {
-    local name=$1
+    local name=$1 volume
     shift
-    install -d -o 900 -m 700 "$work/$name/data"
-    jq --arg name "$name" --arg work "$work" --arg words "$(printf '%s\n' "$@")" '
+    for volume in "${image_volumes[@]}"; do
+        [ -d "$work/$name$volume" ] || { mkdir -p "$work/$name${volume%/*}" && cp -a "$rootfs$volume" "$work/$name$volume"; }
+    done
+    jq --arg name "$name" --arg work "$work" --arg words "$(printf '%s\n' "$@")" --slurpfile image "$config" '
         ($words | split("\n")) as $words | ($words | index(["--"]) // length) as $variables
         | def bind($from; $to): {type: "bind", source: "\($work)/\($from)", destination: $to, options: ["bind"]};
         .process.env += $words[:$variables]
@@ -41,8 +45,9 @@ start() {
         | .process.terminal = false | .process.capabilities = {} | .hostname = $name
         | .root = {path: "\($work)/bundle/rootfs", readonly: true}
         | del(.linux.resources, (.linux.namespaces[] | select(.type == "network" or .type == "cgroup")))
-        | .mounts |= map(select(.destination | test("^/(data|sys)") | not))
-            + [bind("\($name)/data"; "/data"), bind("secrets"; "/run/secrets"), bind("hosts"; "/etc/hosts")]' \
+        | .mounts |= map(select(.destination | startswith("/sys") or in($image[0].config.Volumes) | not))
+            + [($image[0].config.Volumes | keys[] | bind($name + .; .)),
+               bind("secrets"; "/run/secrets"), bind("hosts"; "/etc/hosts")]' \
         "$work/bundle/config.json" >"$work/$name/config.json"
     runc run --bundle "$work/$name" "$name" >"$work/$name.log" 2>&1 </dev/null &
     pid_of[$name]=$!
@@ -140,6 +145,19 @@ prints '' keys_of memory || fail "there is a default key"
 inside memory toystore put a b || fail "cannot write to a node in memory"
 stop memory
 prints '' ls -A "$work/memory/data" || fail "a node in memory writes to the volume"
+
+# ---- a command that needs a temporary file, started without the entry point, by any user ----
+start large
+await large
+deep=$(printf '%0250d/' {1..14}) # hard links with long paths weigh as much as many files
+python3 "$here/../backup/shapes.py" pairs 2000 | runc exec large toystore restore - "$deep" || die "cannot create the tree"
+inside --env TMPDIR=/missing large toystore backup - 2>&1 >/dev/null | grep -q "temporary file" ||
+    die "the backup needs no temporary file"
+for user in 900 0 1000; do
+    inside --user $user large toystore backup - >"$work/large.tar" &&
+        prints 4000 grep -c document- <(tar -tf "$work/large.tar") || fail "a large backup by user $user"
+done
+stop large
 
 # ---- three nodes, with secrets from files ----
 member() { # I [SETTING...]

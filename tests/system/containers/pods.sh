@@ -111,6 +111,11 @@ claim copy 200Mi "$(clone_of shared)"
 binds copy
 copy=$(volume_of copy)
 guest "getfacl -n /mnt/toy/volumes/$copy/greeting" | grep -qx user:1002:r-- || fail "the clone has lost an ACL"
+pod_root=/proc/$(guest 'pgrep -o toystore-provis')/root
+for directory in /tmp /var/tmp; do
+    prints ext2/ext3 guest "touch $pod_root$directory/probe && stat -f -c %T $pod_root$directory" ||
+        fail "the provisioner has no disk for temporary files in $directory"
+done
 
 # ---- fsGroup ----
 guest "cd /mnt/toy/volumes/$copy && install -m 600 /dev/null private && chgrp 2000 . && chmod g+s ."
