@@ -86,8 +86,7 @@ spec:
         - name: provision
           image: localhost/toystore:latest
           imagePullPolicy: IfNotPresent
-          command: [toystore-provision, --secret-file, /etc/toystore/secret, --host-root, /host,
-                    --heartbeat, /tmp/heartbeat, /mnt/toy]
+          command: [toystore-provision, --secret-file, /etc/toystore/secret, --heartbeat, /tmp/heartbeat, /mnt/toy]
           # Fails if one step has hung for 5 minutes. An outage of the store or of the API server does not count.
           livenessProbe:
             exec:
@@ -108,16 +107,12 @@ spec:
             requests: {cpu: 50m, memory: 64Mi}
           volumeMounts:
             - {name: store, mountPath: /mnt/toy} # the same path as on the node
-            # Only to resolve symbolic links in the paths of other volumes, before a deletion.
-            - {name: host, mountPath: /host, readOnly: true, mountPropagation: HostToContainer}
             - {name: secret, mountPath: /etc/toystore, readOnly: true}
             - {name: scratch, mountPath: /tmp}
             - {name: scratch, mountPath: /var/tmp} # for the temporary files of large commands, such as clones
       volumes:
         - name: store
           hostPath: {path: /mnt/toy, type: Directory}
-        - name: host
-          hostPath: {path: /, type: Directory}
         - name: secret
           secret: {secretName: toystore, defaultMode: 0400}
         - name: scratch

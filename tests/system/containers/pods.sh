@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The shipped manifests, with a kubelet in a guest. Two pods share a claim, exclude each other with flock, and see
 # the quota in df, also after an expansion. A clone keeps its ACLs. The guide's settings spare a volume from fsGroup.
-# Without the mount, or with the label false, a pod waits.
+# A volume outside the store postpones a deletion. Without the mount, or with the label false, a pod waits.
 needs="qemu-system-x86_64 mke2fs umoci etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kubectl"
 prepares=guest
 # shellcheck source=tests/system/containers/lib.sh
@@ -44,6 +44,7 @@ echo '{"cniVersion": "0.4.0", "name": "pods", "plugins": [
     {"type": "bridge", "ipam": {"type": "host-local", "subnet": "10.244.0.0/24"}}]}' >"$work/pods.conflist"
 start_guest "$built/image.tar" "$(command -v kubelet)" "$work"/{pause.tar,kubeconfig,kubelet.yaml,containerd.toml,pods.conflist}
 
+guest 'mount --make-rprivate /' || die "cannot change the propagation" # as on a node without systemd
 # containerd must not inherit that umask: it would close the root directory of containers to all users but root.
 guest '(umask 077 && toystore secret >/etc/toystore/secret)
     toystored --data /var/lib/toystore/node >/var/log/toystored 2>&1 &
@@ -127,12 +128,13 @@ pod rewrites copy 'stat -c %g:%a private | grep -x 2000:660' '{"fsGroup": 2000}'
 succeeds rewrites
 kubectl delete pod rewrites
 
-# ---- the provisioner's pod sees a link that exists only on the node ----
+# ---- the provisioner's pod cannot see a link on the node, and so refuses a deletion ----
 guest "ln -s /mnt/toy/volumes/$copy /srv/app"
 static_volume linked /srv/app
 api DELETE "$claims/copy" >/dev/null
-eventually has_event "$copy" 'linked uses the same directory' || fail "a link on the node is overlooked"
-api DELETE "$volumes/linked" >/dev/null
+eventually has_event "$copy" 'pv linked toystore/unrelated=true' || fail "a link on the node is overlooked"
+guest 'rm /srv/app && mkdir /srv/app'
+kubectl annotate pv linked toystore/unrelated=true
 eventually is_gone "$volumes/$copy" && guest "[ ! -e /mnt/toy/volumes/$copy ]" || fail "the clone is not deleted"
 api GET /api/v1/namespaces/toystore/events | grep -i 'liveness probe' && fail "the liveness probe has failed"
 

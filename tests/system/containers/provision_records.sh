@@ -30,7 +30,12 @@ setfacl -m u:65534:rwx "$root"
 new_volumes shared replaced moved
 prints 0:700 stat -c %u:%a "$root" || fail "other users can enter the volumes"
 
-# ---- every spelling of a path ----
+# ---- the pod gets nothing of its node but the store ----
+prints '[["/mnt/toy"],[]]' jq -c '.spec.template.spec | [[.volumes[].hostPath.path // empty],
+    [.containers[].volumeMounts[].mountPropagation // empty]]' <(kubectl -n toystore get deployment toystore-provision -o json) ||
+    fail "the pod mounts more of its node, or needs shared mounts"
+
+# ---- every spelling of a path, whatever the annotation claims ----
 shared=$root/${pv[shared]}
 mkdir -p "$shared/sub" "$work/bound" "$work/host/srv" "$work/host$work"
 ln -s "volumes/${pv[shared]}" "$work/toy/relative"
@@ -44,27 +49,62 @@ mount --bind "$shared" "$work/bound"
 release shared
 keeps_for() { # PATH [OPTION...]
     static_volume other "$1"
+    kubectl annotate pv other toystore/unrelated=true >/dev/null
     "${provisioner[@]}" "${@:2}" --once "$work/toy" 2>"$work/out"
     is_kept shared && grep -q 'other uses the same directory' "$work/out" || die "a volume at $1: $(cat "$work/out")"
     kubectl delete pv other >/dev/null
 }
-for path in "$work//toy/./volumes//${pv[shared]}/" "$root/." "$work/toy" / "$work/bound" "/elsewhere/${pv[shared]}" \
+for path in "$work//toy/./volumes//${pv[shared]}/" "$root/." "$work/toy" / "/elsewhere/${pv[shared]}" \
     "$work/toy"/{relative{,/later,/out},absolute,up} "$work/toy/new"$'\nline'; do
     keeps_for "$path"
 done
+# The manifest of release 0.4.0 shows the provisioner its node's root.
 keeps_for /srv/app --host-root "$work/host"
+keeps_for "$work/bound" --host-root /
 umount "$work/bound"
 start_mount dead --seed "$(host 1)" --host "$(host 8)" --secret-file "$secret_file"
 kill_node dead
 static_volume unknown "$work/dead/relative"
-provision
-is_kept shared && has_event "${pv[shared]}" 'cannot tell' >/dev/null || fail "a path that cannot be resolved"
+"${provisioner[@]}" --host-root / --once "$work/toy" 2>>"$work/provision.log"
+is_kept shared && has_event "${pv[shared]}" 'cannot tell whether the volume unknown' >/dev/null || fail "a path that cannot be resolved"
 umount -l "$work/dead"
 static_volume longer "${shared}2"
 static_volume loop "$work/toy/loop"
 static_volume sibling "$root/${pv[moved]}"
-provision && is_deleted shared || fail "unrelated volumes prevent a deletion"
-kubectl delete pv unknown longer loop sibling >/dev/null
+"${provisioner[@]}" --host-root / --once "$work/toy" 2>>"$work/provision.log" && is_deleted shared ||
+    fail "unrelated volumes prevent a deletion with --host-root"
+kubectl delete pv unknown >/dev/null
+
+# ---- paths that leave the store ----
+new_volumes doubted
+release doubted
+refuses_for() { # NAMES
+    provision
+    is_kept doubted && has_event "${pv[doubted]}" "overwrite pv $1 toystore/unrelated=true" >/dev/null ||
+        die "no refusal for the volumes $1"
+}
+ln -s /srv/app "$work/toy/leaves"
+ln -s ../elsewhere "$work/toy/climbs"
+static_volume absent /srv/absent
+static_volume climbs "$work/toy/climbs"
+static_volume leaves "$work/toy/leaves/data"
+static_volume prefix "$work/toy2"
+static_volume with-class /srv/disk
+patch_volume with-class '{"spec": {"storageClassName": "disks"}}'
+api POST /apis/storage.k8s.io/v1/storageclasses '{"metadata": {"name": "disks"}, "provisioner": "example.com/disks"}' >/dev/null
+kubectl annotate pv absent toystore/unrelated=false >/dev/null
+refuses_for "absent climbs leaves prefix with-class"
+kubectl annotate storageclass disks toystore/unrelated=true >/dev/null
+refuses_for "absent climbs leaves prefix"
+# The advice is a whole command, however long the names are.
+long=$(printf 'x%0251d' 0)
+for i in 1 2 3; do static_volume "$long$i" "/srv/$i"; done
+for i in 1 2 3; do
+    refuses_for "$([ "$i" != 1 ] || echo 'absent climbs leaves prefix ')$long$i"
+    follow_advice "${pv[doubted]}"
+done
+provision && is_deleted doubted || fail "unrelated volumes prevent a deletion"
+kubectl delete pv longer loop sibling absent climbs leaves prefix with-class "$long"{1,2,3} >/dev/null
 
 # ---- another directory of the same name ----
 mv "$root/${pv[replaced]}" "$work/toy/original"
