@@ -27,7 +27,9 @@ static int create(struct temporary_file *file)
     return file->fd >= 0 && unlink(path) == 0 ? 0 : -errno;
 }
 
-/* Returns -ENOSPC if free space is near twice the reserve at which clients' writes would fail. */
+/* Returns -ENOSPC if free space is near twice the reserve at which clients' writes would fail. A
+ * file system without a size, such as a ramfs or a tmpfs with size=0, reports no free space, but is
+ * not full. */
 static int check_free_space(struct temporary_file *file)
 {
     struct statvfs now;
@@ -35,7 +37,7 @@ static int check_free_space(struct temporary_file *file)
         return -errno;
     uint64_t reserve =
         max_u64(file->reserve, min_u64(RESERVE_BYTES, now.f_blocks * now.f_frsize / RESERVE_SHARE));
-    if (now.f_bavail * now.f_frsize < 2 * reserve + MEASURE_BYTES)
+    if (now.f_blocks > 0 && now.f_bavail * now.f_frsize < 2 * reserve + MEASURE_BYTES)
         return -ENOSPC;
     file->unchecked = MEASURE_BYTES;
     return 0;

@@ -56,6 +56,8 @@ def measure(count):
     costs["restore --only"] = site.run("restore", chain, f"part-{count}", "--only", "kept")
     assert names_in(f"part-{count}") == names_in(source)
     if count == LARGE:
+        subprocess.run([*site.command, "restore", chain, "accepted", "--only", "kept"], check=True,
+                       env={**os.environ, "TMPDIR": "unlimited"})
         fail_without_space(source, chain, copy)
     os.rename(f"m/{copy}/gone", f"m/gone-{copy}")  # each deletion then takes one request
     costs["incremental restore"] = site.run("restore", f"{chain}/2.tar", copy)
