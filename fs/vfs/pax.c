@@ -1,12 +1,18 @@
 #include "vfs/pax.h"
 
+#include "base/utf8.h"
+
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/sysmacros.h>
 
+enum { NAME_FIELD_SIZE = 100 };
+
 struct header {
-    char name[100], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8], type, target[100];
+    char name[NAME_FIELD_SIZE], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8];
+    char type, target[NAME_FIELD_SIZE];
     char magic[6], version[2], user[32], group[32], major[8], minor[8], prefix[155], rest[12];
 };
 _Static_assert(sizeof(struct header) == PAX_BLOCK, "a header is a block");
@@ -48,13 +54,15 @@ static void time_record(struct buf *records, const char *key, struct timespec ti
 }
 
 /* Appends the SCHILY.xattr.NAME record of an extended attribute. A key ends at the first "=", so
- * "=" and "%" in the name are escaped as %3D and %25, as in GNU tar. */
+ * "=" in the name is escaped as %3D, as in GNU tar. bsdtar decodes no escape in this record, so "%"
+ * becomes %25 only where it would look like one. */
 void pax_xattr(struct buf *records, const char *name, struct slice value)
 {
     struct buf key = {0};
     buf_append(&key, "SCHILY.xattr.", strlen("SCHILY.xattr."));
     for (const char *at = name; *at; at++) {
-        const char *escaped = *at == '%' ? "%25" : *at == '=' ? "%3D" : NULL;
+        bool is_ambiguous = *at == '%' && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2]);
+        const char *escaped = is_ambiguous ? "%25" : *at == '=' ? "%3D" : NULL;
         buf_append(&key, escaped ? escaped : at, escaped ? 3 : 1);
     }
     buf_append(&key, "", 1);
@@ -86,6 +94,14 @@ static bool octal(char *field, size_t size, uint64_t number)
     snprintf(text, sizeof text, "%0*" PRIo64, (int)size - 1, min_u64(number, largest(size)));
     memcpy(field, text, size);
     return number <= largest(size);
+}
+
+/* Writes a number in GNU tar's base-256 notation: big-endian, with the first bit set. */
+static void base_256(char *field, size_t size, uint64_t number)
+{
+    for (size_t i = size; i-- > 1; number >>= 8)
+        field[i] = (char)(number & 0xff);
+    field[0] = (char)0x80;
 }
 
 /* Writes a text field. If the text is too long, truncates it and returns false. */
@@ -160,19 +176,15 @@ static void append_map(struct buf *map, const struct pax_entry *entry)
     fill_block(map);
 }
 
-/* Marks a member as sparse: puts a placeholder name in `header`, and appends the GNU.sparse records
- * with the real name and size. A reader that does not know the sparse format extracts the file as
- * GNUSparseFile.0/NAME. */
+/* Puts a placeholder name in `header`, and the real name of a sparse member in a record. A reader
+ * that does not know the sparse format extracts the file as GNUSparseFile.0/NAME. */
 static void name_sparse(struct header *header, struct buf *records, const struct pax_entry *entry)
 {
     const char *slash = strrchr(entry->path, '/');
     char name[sizeof header->name + 1];
     snprintf(name, sizeof name, "GNUSparseFile.0/%s", slash ? slash + 1 : entry->path);
     text(header->name, sizeof header->name, name);
-    number_record(records, "GNU.sparse.major", 1);
-    number_record(records, "GNU.sparse.minor", 0);
     record(records, "GNU.sparse.name", slice_str(entry->path));
-    number_record(records, "GNU.sparse.realsize", (uint64_t)entry->attr.st_size);
 }
 
 static uint64_t stored_size(const struct pax_entry *entry)
@@ -187,26 +199,59 @@ static uint64_t stored_size(const struct pax_entry *entry)
     return size;
 }
 
+/* Writes a path or link target into its header field. A longer one also goes into the record `key`.
+ * One that is not UTF-8 goes into `long_names` instead, as a header of `type`; see pax.h. */
+static void set_name(char field[static NAME_FIELD_SIZE], const char *name, const char *key,
+                     struct buf *records, char type, struct buf *long_names)
+{
+    if (text(field, NAME_FIELD_SIZE, name))
+        return;
+    if (utf8_is_valid(slice_str(name))) {
+        record(records, key, slice_str(name));
+        return;
+    }
+    struct buf body = {0};
+    buf_append(&body, name, strlen(name) + 1);
+    append_records(long_names, (struct header){.name = "././@LongLink", .type = type}, &body);
+    buf_free(&body);
+}
+
+/* Writes the size of the member's data. From 8 GiB on, that takes a record. But Python's tarfile
+ * silently misreads a sparse member with that record, so such a member gets base 256, which every
+ * reader of GNU tar's sparse format knows. */
+static void set_size(struct header *header, struct buf *records, uint64_t size, bool is_sparse)
+{
+    if (octal(header->size, sizeof header->size, size))
+        return;
+    if (is_sparse)
+        base_256(header->size, sizeof header->size, size);
+    else
+        number_record(records, "size", size);
+}
+
 void pax_begin(struct buf *out, const struct pax_entry *entry)
 {
     const struct stat *attr = &entry->attr;
     struct header header = {.type = type_of(entry)};
-    struct buf records = {0}, map = {0};
+    struct buf records = {0}, long_names = {0}, map = {0};
     if (entry->pieces) {
         append_map(&map, entry);
-        name_sparse(&header, &records, entry);
-    } else if (!text(header.name, sizeof header.name, entry->path)) {
-        record(&records, "path", slice_str(entry->path));
+        number_record(&records, "GNU.sparse.major", 1);
+        number_record(&records, "GNU.sparse.minor", 0);
+        number_record(&records, "GNU.sparse.realsize", (uint64_t)attr->st_size);
     }
-    if (entry->target && !text(header.target, sizeof header.target, entry->target))
-        record(&records, "linkpath", slice_str(entry->target));
+    if (entry->pieces && utf8_is_valid(slice_str(entry->path)))
+        name_sparse(&header, &records, entry);
+    else
+        set_name(header.name, entry->path, "path", &records, 'L', &long_names);
+    if (entry->target)
+        set_name(header.target, entry->target, "linkpath", &records, 'K', &long_names);
     octal(header.mode, sizeof header.mode, attr->st_mode & 07777);
     if (!octal(header.uid, sizeof header.uid, attr->st_uid))
         number_record(&records, "uid", attr->st_uid);
     if (!octal(header.gid, sizeof header.gid, attr->st_gid))
         number_record(&records, "gid", attr->st_gid);
-    if (!octal(header.size, sizeof header.size, map.size + stored_size(entry)))
-        number_record(&records, "size", map.size + stored_size(entry));
+    set_size(&header, &records, map.size + stored_size(entry), entry->pieces != NULL);
     octal(header.mtime, sizeof header.mtime, attr->st_mtime < 0 ? 0 : (uint64_t)attr->st_mtime);
     octal(header.major, sizeof header.major, major(attr->st_rdev));
     octal(header.minor, sizeof header.minor, minor(attr->st_rdev));
@@ -214,8 +259,10 @@ void pax_begin(struct buf *out, const struct pax_entry *entry)
     time_record(&records, "atime", attr->st_atim);
     buf_append(&records, buf_slice(&entry->records).data, entry->records.size);
     append_records(out, (struct header){.name = PAX_HEADER_NAME, .type = 'x'}, &records);
+    buf_append(out, buf_slice(&long_names).data, long_names.size);
     append_header(out, &header);
     buf_append(out, buf_slice(&map).data, map.size);
     buf_free(&records);
+    buf_free(&long_names);
     buf_free(&map);
 }

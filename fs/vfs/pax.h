@@ -1,6 +1,9 @@
 /* Writes the headers of a tar archive in the pax interchange format of POSIX.1-2001. Extended
- * attributes, ACLs and holes, which POSIX lacks, use the keywords of GNU tar. Names are bytes: no
- * record declares a character set, because GNU tar does not know that keyword. */
+ * attributes, ACLs and holes, which POSIX lacks, use the keywords of GNU tar.
+ *
+ * A name in a record must be UTF-8, or bsdtar fails. POSIX lifts that rule with hdrcharset=BINARY,
+ * but GNU tar warns about that keyword. Other names therefore stay out of the records: they are in
+ * the member's header, or in one of GNU tar's headers for long names. */
 #ifndef TOYSTORE_FS_TRANSFER_PAX_H
 #define TOYSTORE_FS_TRANSFER_PAX_H
 

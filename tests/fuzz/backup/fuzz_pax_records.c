@@ -27,7 +27,8 @@ void fuzz_one(struct slice bytes)
 
 void fuzz_example(struct prng *prng, struct buf *out)
 {
-    static const char *const names[] = {"user.plain", "user.a=b", "user.a%3Db", "user.%"};
+    static const char *const names[] = {"user.plain", "user.a=b", "user.a%3Db",
+                                        "user.%",     "user.%=",  "user.%%3d"};
     const char *name = names[prng_below(prng, ARRAY_COUNT(names))];
     struct pax_entry entry = {.path = "file", .attr.st_mode = S_IFREG | 01750};
     entry.attr.st_mtim.tv_sec = (time_t)prng_below(prng, 5) - 2;
