@@ -84,12 +84,12 @@ follow_advice() {
 # ---- the provisioner outside a pod ----
 
 # Starts a store with a secret, mounted at $work/toy, and gives this test the provisioner's service account.
-start_store_and_account() {
+start_store_and_account() { # [OPTION OF THE NODE AND THE MOUNT...]
     local account=/run/secrets/kubernetes.io/serviceaccount
     secret_file=$work/secret
     (umask 077 && toystore secret >"$secret_file")
-    start_cluster 1 --secret-file "$secret_file"
-    mount_store -o "acl${mount_options:+,$mount_options}"
+    start_cluster 1 --secret-file "$secret_file" "$@"
+    mount_store -o "acl${mount_options:+,$mount_options}" "$@"
     start_kubernetes
     mount -t tmpfs none /run
     mkdir -p $account

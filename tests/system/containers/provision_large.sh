@@ -5,7 +5,7 @@ needs="etcd kube-apiserver kube-controller-manager kubectl"
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/containers/kubernetes.sh
 . "$here/kubernetes.sh"
-start_store_and_account
+start_store_and_account "${production_probes[@]}"
 
 claim linked 1Gi
 provision
