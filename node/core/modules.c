@@ -77,7 +77,6 @@ static void on_member(struct core *core, enum toystore_event_type type, const st
     lead_on_member(core);
     if (member->state == TOYSTORE_ALIVE) {
         hints_on_member(core, member->id);
-        entropy_on_member(core, member->id);
         filler_on_member(core, member);
     }
 }
@@ -131,6 +130,7 @@ static void on_body_wanted(struct core *core, struct slice key)
 static const struct core_hooks hooks = {
     .request = dispatch_request,
     .member = on_member,
+    .returned = entropy_on_member,
     .covers_session = retire_covers,
     .session_over = on_session_over,
     .gone = on_gone,

@@ -118,6 +118,12 @@ void identity_stop_duplicate(struct core *core, const struct address *other)
     core_stop(core, -ESTALE, "a copy");
 }
 
+static void net_on_returned(struct core *core, node_id id)
+{
+    (void)core;
+    (void)id;
+}
+
 static unsigned net_retiring;
 
 static void net_session_over(struct core *core, const struct session *session, const char *name,
@@ -197,6 +203,7 @@ static const struct core_hooks net_hooks = {.describe_lineage = net_describe_lin
                                             .request = net_on_request,
                                             .greeted = net_on_greeted,
                                             .member = net_on_member,
+                                            .returned = net_on_returned,
                                             .session_over = net_session_over,
                                             .gone = net_on_gone};
 

@@ -37,6 +37,8 @@ struct core_hooks {
     void (*unmerged)(struct core *core, const char *peer, struct batch *batch);
     /* Returns true if a retired range of days contains the session. */
     bool (*covers_session)(const struct core *core, const struct session *session);
+    /* After `member`: it was dead or unknown, or has restarted, and so may lack any write. */
+    void (*returned)(struct core *core, node_id id);
     /* A process has ended: nobody goes on under its session. `name`: of its member. */
     void (*session_over)(struct core *core, const struct session *session, const char *name,
                          enum session_end end);

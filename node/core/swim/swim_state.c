@@ -152,6 +152,7 @@ static void take_attributes(struct member_entry *m, const struct member *member)
 static void hear_alive(struct core *core, struct member_entry *m, const struct news *news)
 {
     bool was_alive = state_is_alive(m->own.state);
+    bool has_restarted = session_compare(&m->own.session, &news->member.session) != 0;
     timer_cancel(core, &m->suspicion);
     timer_cancel(core, &m->forget);
     take_attributes(m, &news->member);
@@ -163,6 +164,8 @@ static void hear_alive(struct core *core, struct member_entry *m, const struct n
         probe_newcomer(core, m->own.id);
     }
     swim_event(core, was_alive ? TOYSTORE_UPDATE : TOYSTORE_JOIN, m);
+    if (!was_alive || has_restarted)
+        core->hooks->returned(core, m->own.id);
 }
 
 bool swim_foreign(const struct core *core, const struct member *member)

@@ -130,6 +130,34 @@ static void a_failed_probe_leads_to_a_comparison(void **state)
     cluster_stop();
 }
 
+/* On a slow machine, such comparisons would cause the next suspicion. */
+static void a_refuted_suspicion_starts_no_comparison(void **state)
+{
+    (void)state;
+    start(PARTITIONS);
+    requests_sent();
+    cluster_pause(2);
+    cluster_logged(0, "is suspected");
+    while (cluster_logged(0, "is suspected") == 0)
+        cluster_run_ms(10);
+    cluster_continue(2);
+    cluster_run_ms(3 * TICK_MS);
+    assert_int_equal(cluster_sent(METHOD_COMPARE), 0);
+    cluster_stop();
+}
+
+static void a_quick_restart_starts_comparisons(void **state)
+{
+    (void)state;
+    start(16);
+    requests_sent();
+    cluster_kill(2);
+    cluster_restart(2);
+    cluster_run_ms(3 * TICK_MS);
+    assert_in_range(cluster_sent(METHOD_COMPARE), 2 * 16, UINT32_MAX);
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +166,8 @@ int main(void)
         cmocka_unit_test(an_older_member_is_asked_partition_by_partition),
         RULE_TEST(a_difference_is_found_within_two_ticks, roots_unread),
         cmocka_unit_test(a_failed_probe_leads_to_a_comparison),
+        cmocka_unit_test(a_refuted_suspicion_starts_no_comparison),
+        cmocka_unit_test(a_quick_restart_starts_comparisons),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

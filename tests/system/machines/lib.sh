@@ -114,7 +114,7 @@ power_on() {
         drives+=(-drive "file=nbd:unix:$disk.socket,format=raw,if=virtio,cache=writeback")
         [ "$label" != root ] || drives+=(-drive "file=$work/files.ext4,format=raw,if=virtio,readonly=on")
     done
-    qemu-system-x86_64 -accel "$accelerator" -cpu max,-avx,-avx2,-erms,-fsrm,-la57 -m 2G -nodefaults -display none \
+    qemu-system-x86_64 -accel "$accelerator" -cpu Westmere -m 2G -nodefaults -display none \
         -chardev "file,id=console,path=$work/console-$1.log,append=on" -serial chardev:console \
         -monitor "unix:$work/monitor-$1,server,nowait" -kernel "$built/vmlinuz" -initrd "$built/initrd.img" \
         -append "root=/dev/vda console=ttyS0 quiet mitigations=off cryptomgr.notests net.ifnames=0 no_timer_check \
