@@ -235,6 +235,8 @@ uint64_t past_view_kernel_node(const struct past_view *view, uint64_t node)
 
 uint64_t past_view_ino(const struct past_view *view, uint64_t ino)
 {
+    if (ino == FS_ROOT) /* as in the listing of .toystore/at, where the kernel searches for it */
+        return fs_inode_number(view->config.present, view->config.top);
     return ino ^ (hash64(slice_of(&view->past.at_us, sizeof view->past.at_us)) | 2);
 }
 

@@ -6,7 +6,11 @@
  *
  * The kernel keeps inodes until memory is short. So it is asked to forget a view that has been idle
  * for a while, and the view is freed once it has. A view that the kernel still refers to is never
- * freed: a working directory that we cannot see keeps working, and a node is never misread. */
+ * freed: a working directory that we cannot see keeps working, and a node is never misread.
+ *
+ * An NFS client keeps a handle after the kernel has forgotten its node. The nodes of snapshots and
+ * of .toystore have no handle records, so with -o export the last FORGETS_MAX such FORGETs are
+ * postponed. Their inodes and views stay until then, or until the views are crowded. */
 #include "mount/snapshot_fs.h"
 #include "mount/mount_table.h"
 #include "mount/past_view.h"
@@ -17,6 +21,7 @@
 #include <stdlib.h>
 
 enum { VIEWS_MANY = 64, VIEWS_CROWDED = 192 };
+enum { FORGETS_MAX = FS_KNOWN_MAX };
 
 #define SECOND    1000000000ull
 #define LINGER_NS (10 * SECOND)
@@ -35,6 +40,11 @@ struct entry {
     bool evicted; /* the kernel was asked to forget it, and no request has come since */
 };
 
+struct postponed_forget {
+    struct list link;
+    uint64_t node, count;
+};
+
 struct snapshot_fs {
     struct fs *present;
     struct fs_config config;
@@ -47,6 +57,8 @@ struct snapshot_fs {
     uint64_t next_scan_ns;
     uint64_t scan_begun_ns; /* 0: no scan is in progress */
     struct map found;       /* the names in use; belongs to the scan's thread while that runs */
+    struct list forgets;    /* struct postponed_forget, the oldest first */
+    size_t forget_count;
 };
 
 struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
@@ -55,6 +67,7 @@ struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *
     struct snapshot_fs *pasts = base_alloc(sizeof *pasts);
     *pasts = (struct snapshot_fs){.present = present, .config = *config, .is_part = is_part};
     fs_memory_init(&pasts->memory);
+    list_init(&pasts->forgets);
     return pasts;
 }
 
@@ -90,8 +103,40 @@ static void entry_free(struct snapshot_fs *pasts, struct entry *entry)
     pasts->count--;
 }
 
+static void forget_now(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
+{
+    const struct past_view *view = pasts->entries[past_view_number(node)].view;
+    if (past_view_number(node) == 0)
+        fs_forget(pasts->present, node, count);
+    else if (view)
+        fs_forget(past_view_fs(view), past_view_inner_node(node), count);
+}
+
+static void forget_postpone(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
+{
+    struct postponed_forget *forget = base_alloc(sizeof *forget);
+    *forget = (struct postponed_forget){.node = node, .count = count};
+    list_push_back(&pasts->forgets, &forget->link);
+    pasts->forget_count++;
+}
+
+/* Applies the oldest postponed FORGETs, until at most `kept` are left. */
+static void forgets_trim(struct snapshot_fs *pasts, size_t kept)
+{
+    LIST_ITEMS (struct postponed_forget, forget, &pasts->forgets, link) {
+        if (pasts->forget_count <= kept)
+            break;
+        list_remove(&forget->link);
+        pasts->forget_count--;
+        forget_now(pasts, forget->node, forget->count);
+        free(forget);
+    }
+}
+
 void snapshot_fs_free(struct snapshot_fs *pasts)
 {
+    LIST_ITEMS (struct postponed_forget, forget, &pasts->forgets, link)
+        free(forget);
     map_free(&pasts->found);
     for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
         if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
@@ -178,6 +223,8 @@ void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device, struct invali
     if (pasts->count == 0 || pasts->ending)
         return;
     bool crowded = pasts->count >= VIEWS_CROWDED;
+    if (crowded)
+        forgets_trim(pasts, 0);
     if (pasts->scan_begun_ns == 0 && (crowded || now_ns_of(pasts) >= pasts->next_scan_ns))
         scan_begin(pasts, device, scans);
     uint64_t idle_ns = crowded ? 0 : pasts->count >= VIEWS_MANY ? LINGER_NS : IDLE_NS;
@@ -238,6 +285,8 @@ size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes
     if (node == NULL || !snapshot_fs_has(pasts->present, *node))
         return 0;
     unsigned number = past_view_number(*node);
+    if (number == 0 && protocol_access(bytes, size).wants_parent) /* that is .toystore/at */
+        return 0;
     struct entry *entry = number ? &pasts->entries[number] : entry_at(pasts, *node);
     if (entry == NULL || entry->view == NULL)
         return protocol_refuse(bytes, size, entry ? ESTALE : ENFILE, ret_answer);
@@ -264,11 +313,12 @@ void snapshot_fs_leave(struct snapshot_fs *pasts, struct ops *ops)
 
 void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
 {
-    const struct past_view *view = pasts->entries[past_view_number(node)].view;
-    if (past_view_number(node) == 0)
-        fs_forget(pasts->present, node, count);
-    else if (view)
-        fs_forget(past_view_fs(view), past_view_inner_node(node), count);
+    if (!pasts->config.exports || node_lasts(node)) {
+        forget_now(pasts, node, count);
+        return;
+    }
+    forget_postpone(pasts, node, count);
+    forgets_trim(pasts, FORGETS_MAX);
 }
 
 /* ---- a handover ---- */
@@ -279,6 +329,17 @@ bool snapshot_fs_is_idle(const struct snapshot_fs *pasts)
         if (pasts->entries[i].view && !past_view_idle(pasts->entries[i].view))
             return false;
     return true;
+}
+
+static void forgets_state(struct state_io *io, struct snapshot_fs *pasts)
+{
+    size_t count = state_count(io, pasts->forget_count);
+    for (size_t i = 0; state_is_read(io) && i < count; i++)
+        forget_postpone(pasts, 0, 0);
+    LIST_ITEMS (struct postponed_forget, forget, &pasts->forgets, link) {
+        STATE_FIELD(io, forget->node);
+        STATE_FIELD(io, forget->count);
+    }
 }
 
 void snapshot_fs_state(struct state_io *io, struct snapshot_fs *pasts)
@@ -298,4 +359,5 @@ void snapshot_fs_state(struct state_io *io, struct snapshot_fs *pasts)
             fs_handover_release_unused(past_view_fs(entry->view));
         state_end(io, group);
     }
+    forgets_state(io, pasts);
 }

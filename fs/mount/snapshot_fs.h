@@ -27,6 +27,7 @@ struct fs *snapshot_fs_present(const struct snapshot_fs *pasts);
 bool snapshot_fs_has(struct fs *present, uint64_t node); /* the node is in a snapshot */
 /* Returns the view that has this node, or has it as its top; NULL if there is none. */
 struct past_view *snapshot_fs_view_of(const struct snapshot_fs *pasts, uint64_t node);
+/* Handles the FORGET of any node. With -o export, a node without a handle record is kept. */
 void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count);
 
 /* Holds the snapshots that are in use, releases the others, and frees views that have long been

@@ -53,6 +53,13 @@ static bool may_fill_only_hole(const struct inode *inode)
            inode->content->view.attributes.size > 0;
 }
 
+/* Returns true for a directory whose entries change without a stored time. An NFS client keeps a
+ * listing for as long as the directory's times stay the same. */
+static bool has_untimed_changes(const struct inode *inode)
+{
+    return inode->control == CONTROL_AT || inode->control == CONTROL_CONFLICTS;
+}
+
 void inode_stat(const struct inode *inode, struct stat *attr)
 {
     const struct content *content = content_loaded(inode) ? inode->content : NULL;
@@ -66,6 +73,8 @@ void inode_stat(const struct inode *inode, struct stat *attr)
         mtime_ns = dir_times_effective(inode->fs, inode_prefix(inode), mtime_ns);
         ctime_ns = dir_times_effective(inode->fs, inode_prefix(inode), ctime_ns);
     }
+    if (inode->fs->config.exports && has_untimed_changes(inode))
+        mtime_ns = ctime_ns = fs_wall_ns(inode->fs);
     unsigned links = inode->seen.links;
     if (links == 0 && !inode_is_unlinked(inode))
         links = 1;

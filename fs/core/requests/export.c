@@ -264,7 +264,7 @@ static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
         return;
     }
     struct slice prefix = key_parent_of(inode_key(inode));
-    struct inode *parent = inode->control ? NULL : directory_at(fs, prefix);
+    struct inode *parent = inode->control ? inode_at(fs, prefix) : directory_at(fs, prefix);
     if (parent || inode->control || inode->gone) {
         node_lookup_end(lookup, parent, -ESTALE);
         return;

@@ -135,6 +135,7 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
     const struct fuse_init_in *long_init = body_of(bytes, size, sizeof *long_init);
     const struct fuse_create_in *create = body_of(bytes, size, sizeof *create);
     const struct fuse_open_in *open = body_of(bytes, size, sizeof *open);
+    const struct fuse_read_in *read = body_of(bytes, size, sizeof *read);
     const struct fuse_write_in *write = body_of(bytes, size, sizeof *write);
     const struct fuse_setattr_in *setattr = body_of(bytes, size, sizeof *setattr);
     switch (header->opcode) {
@@ -152,6 +153,10 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
         break;
     case FUSE_OPEN:
         extra.kills_set_id = open && (open->open_flags & FUSE_OPEN_KILL_SUIDGID) != 0;
+        break;
+    case FUSE_READDIR:
+    case FUSE_READDIRPLUS: /* the directories of programs have O_DIRECTORY or O_LARGEFILE */
+        extra.seeks_name = read && read->flags == O_RDONLY;
         break;
     case FUSE_WRITE:
         extra.kills_set_id = write && (write->write_flags & FUSE_WRITE_KILL_SUIDGID) != 0;

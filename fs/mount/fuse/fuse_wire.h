@@ -19,6 +19,7 @@ struct protocol_extra {
     bool kills_set_gid; /* SETXATTR of an ACL: clear S_ISGID, the caller is not in the group */
     bool opens, closes; /* OPEN or OPENDIR; FLUSH, RELEASE or RELEASEDIR */
     bool repeatable;    /* it changes nothing, so it may fail with EINTR and be sent again */
+    bool seeks_name;    /* a READDIR by which the kernel finds the name of a file handle */
 };
 
 /* Returns false if the request's opcode has no row in the table of operations. The functions below

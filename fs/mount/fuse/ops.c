@@ -9,6 +9,7 @@
 #include "mount/snapshot_fs.h"
 #include "fs/core/requests/dir_usage.h"
 #include "fs/core/store/acl.h"
+#include "fs/core/store/keys.h"
 
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -370,7 +371,17 @@ static bool add_entry(void *arg, const char *name, const struct fs_entry *entry,
 /* What a readdirplus entry takes at least. */
 enum { ENTRY_PLUS_SIZE_MIN = 152 };
 
-static void read_directory(fuse_req_t req, enum reply reply, size_t size, off_t offset, uint64_t fh)
+/* Listings omit .toystore. To resolve the handle of a directory, however, the kernel must find each
+ * ancestor in the listing of its parent. */
+static void add_control_directory(struct request *request)
+{
+    struct fs_entry entry = {
+        .attr = {.st_ino = ino_of_key(slice_str(NAMES_RESERVED)), .st_mode = S_IFDIR}};
+    add_entry(request, NAMES_RESERVED, &entry, 1);
+}
+
+static void read_directory(fuse_req_t req, enum reply reply, fuse_ino_t ino, size_t size,
+                           off_t offset, uint64_t fh)
 {
     struct request *request = request_begin(req, reply, NULL);
     request->entries = base_alloc(size);
@@ -382,21 +393,21 @@ static void read_directory(fuse_req_t req, enum reply reply, size_t size, off_t 
         plus = (unsigned)(size / ENTRY_PLUS_SIZE_MIN) + 1;
         request->nodes = base_alloc(plus * sizeof *request->nodes);
     }
+    if (request->ops->extra.seeks_name && ino == FS_ROOT && request->view == NULL && offset == 0)
+        add_control_directory(request);
     fs_readdir(request->fs, fh, (uint64_t)offset, plus, add_entry, request_done, request);
 }
 
 static void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
                        struct fuse_file_info *file)
 {
-    (void)ino;
-    read_directory(req, REPLY_DIR, size, offset, file->fh);
+    read_directory(req, REPLY_DIR, ino, size, offset, file->fh);
 }
 
 static void op_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset,
                            struct fuse_file_info *file)
 {
-    (void)ino;
-    read_directory(req, REPLY_DIR_PLUS, size, offset, file->fh);
+    read_directory(req, REPLY_DIR_PLUS, ino, size, offset, file->fh);
 }
 
 static void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)

@@ -5,6 +5,7 @@ apps_tests = [
   'export_nfs_guests',
   'export_samba',
   'export_samba_guests',
+  'export_snapshots',
   'git',
   'lmdb',
   'overlay',
