@@ -4,6 +4,8 @@
 set -eu
 printf '/dev/vda / ext4 defaults 0 0\n/dev/vdb /test ext4 ro 0 0\n' >/etc/fstab
 mkdir /test
+# On a busy host, an emulated machine can need more than the usual 90 s to find its disks.
+echo 'DefaultDeviceTimeoutSec=900' >>/etc/systemd/system.conf
 echo '127.0.0.1 localhost' >/etc/hosts
 echo 'virtio_net' >/etc/modules-load.d/network.conf
 systemctl enable systemd-networkd systemd-network-generator
