@@ -315,8 +315,11 @@ void inode_note_acl(struct inode *inode, struct slice acl);
 /* Returns true if the kernel has another mode or owner than the loaded file shows, or, with
  * `needs_size`, takes the file for longer. Only a reply corrects that. */
 bool inode_needs_reply(const struct inode *inode, bool needs_size);
-/* Returns true in those cases, or if the kernel has another ACL. */
-bool inode_is_misjudged(const struct inode *inode, bool needs_size);
+bool inode_is_oversized(const struct inode *inode); /* the kernel takes the file for longer */
+/* Returns true if the kernel has another mode, owner or ACL than the loaded file. */
+bool inode_is_misjudged(const struct inode *inode);
+/* The longest time that a thread is assumed to take from a permission check to its open. */
+enum { CHECK_TO_OPEN_MS = 1000 };
 /* Returns true if the kernel may have checked an open that arrived at `asked_ns` against earlier
  * permissions of the loaded file, although a reply to another thread has since corrected them. */
 bool inode_was_misjudged(struct inode *inode, uint64_t asked_ns);

@@ -7,9 +7,6 @@
 
 #include <stdlib.h>
 
-/* The longest time that a thread is assumed to take from a permission check to its open. */
-enum { CHECK_TO_OPEN_MS = 1000 };
-
 static struct timespec timespec_of(int64_t ns)
 {
     struct timespec time = {.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
@@ -183,8 +180,7 @@ bool inode_needs_reply(const struct inode *inode, bool needs_size)
     if (inode->fs->config.store_byte == NULL)
         return false;
     inode_stat(inode, &attr);
-    return inode->kernel.access != access_of(&attr) ||
-           (needs_size && inode->kernel.size > (uint64_t)attr.st_size);
+    return inode->kernel.access != access_of(&attr) || (needs_size && inode_is_oversized(inode));
 }
 
 static uint64_t loaded_acl_hash(const struct inode *inode)
@@ -192,9 +188,16 @@ static uint64_t loaded_acl_hash(const struct inode *inode)
     return acl_hash(acl_access_in(blob_slice(inode->content->view.xattrs)));
 }
 
-bool inode_is_misjudged(const struct inode *inode, bool needs_size)
+bool inode_is_oversized(const struct inode *inode)
 {
-    return inode_needs_reply(inode, needs_size) ||
+    struct stat attr;
+    inode_stat(inode, &attr);
+    return inode->fs->config.store_byte != NULL && inode->kernel.size > (uint64_t)attr.st_size;
+}
+
+bool inode_is_misjudged(const struct inode *inode)
+{
+    return inode_needs_reply(inode, false) ||
            (inode->fs->config.store_byte != NULL && inode->kernel.acl != 0 &&
             inode->kernel.acl != loaded_acl_hash(inode));
 }

@@ -16,6 +16,7 @@
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/promote.h"
 #include "fs/core/requests/requests.h"
+#include "fs/core/store/acl.h"
 
 #include <stdlib.h>
 
@@ -197,16 +198,46 @@ static void open_on_refreshed(void *arg, int error)
 }
 
 /* Returns true if the kernel would repeat the open after ESTALE, and that would be recognized. An
- * NFS server repeats none, and threads outside the mount's PID namespace all have the id 0. */
+ * NFS client's repetition comes from any thread of its server, and threads outside the mount's PID
+ * namespace all have the id 0. */
 static bool is_repeatable(const struct opening *opening)
 {
     return !opening->fs->config.exports && opening->caller.pid != 0;
 }
 
-static bool needs_new_check(const struct opening *opening, bool needs_size)
+/* Returns true if the file's current mode allows the open, whichever unknown groups the caller
+ * has. */
+static bool is_surely_permitted(const struct opening *opening)
 {
-    return inode_is_misjudged(opening->inode, needs_size) ||
-           (inode_was_misjudged(opening->inode, opening->asked_ns) && is_repeatable(opening));
+    const struct fs_config *config = &opening->fs->config;
+    struct fs_caller caller = opening->caller;
+    struct stat attr;
+    inode_stat(opening->inode, &attr);
+    mode_t wanted = (opening->flags & O_ACCMODE) != O_WRONLY ? S_IROTH : 0;
+    wanted |= is_to_change(opening) ? S_IWOTH : 0;
+    if (caller.uid == 0 || caller.uid == attr.st_uid)
+        return caller.uid == 0 || (attr.st_mode >> 6 & wanted) == wanted;
+    if (!config->hides_acls && acl_access_in(blob_slice(opening->content->view.xattrs)).size > 0)
+        return false;
+    return (attr.st_mode >> 3 & wanted) == wanted &&
+           ((attr.st_mode & wanted) == wanted || caller.gid == attr.st_gid ||
+            (config->is_in_group && config->is_in_group(caller.pid, attr.st_gid)));
+}
+
+/* Returns true if the kernel may have checked earlier permissions, and must check again. */
+static bool has_doubtful_check(const struct opening *opening)
+{
+    struct inode *inode = opening->inode;
+    return (!opening->is_retry || opening->caller.pid == 0) &&
+           (inode_was_misjudged(inode, opening->asked_ns) || inode_is_misjudged(inode)) &&
+           (is_repeatable(opening) || !is_surely_permitted(opening));
+}
+
+static void open_refuse_check(void *arg)
+{
+    struct opening *opening = arg;
+    inode_invalidate_attr(opening->inode); /* an open by handle or in /proc has no lookup */
+    open_fail(opening, -ESTALE);
 }
 
 /* Continues the open once the file is loaded and, if necessary, promoted. The kernel has got the
@@ -227,12 +258,13 @@ static void owned(void *arg, int error)
     if (error == -ESTALE && opening->last_try && content_is_lost(content) && !empties)
         error = 0; /* it was there a moment ago */
     bool truncates = (opening->flags & O_TRUNC) != 0;
-    if (error == 0 && !opening->is_retry && needs_new_check(opening, !truncates)) {
-        inode_invalidate_attr(opening->inode); /* an open by handle or in /proc has no lookup */
-        error = -ESTALE;
-    }
     if (error < 0)
         open_fail(opening, error);
+    else if (!opening->is_retry && !truncates && inode_is_oversized(opening->inode))
+        open_refuse_check(opening);
+    else if (has_doubtful_check(opening)) /* an unrecognized repetition must come after the doubt */
+        fs_pause(opening->fs, is_repeatable(opening) ? 0 : CHECK_TO_OPEN_MS, open_refuse_check,
+                 opening);
     else if (truncates)
         inode_wait_refreshed(opening->inode, open_on_refreshed, opening);
     else

@@ -3,6 +3,7 @@ apps_tests = [
   'editors',
   'export_nfs',
   'export_nfs_guests',
+  'export_revoked',
   'export_samba',
   'export_samba_guests',
   'export_snapshots',
