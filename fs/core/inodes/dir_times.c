@@ -166,6 +166,10 @@ void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns, int6
 {
     struct times_update *update = update_get_or_create(fs, directory);
     update->lowers = update->lowers || known_ns - at_ns > FUTURE_NS;
+    /* After a machine with a faster clock, the times must still change: NFS clients keep a listing
+     * until they do. */
+    if (known_ns > fs_wall_ns(fs) && !update->lowers)
+        at_ns = (known_ns > update->at_ns ? known_ns : update->at_ns) + 1;
     if (at_ns > update->at_ns)
         update->at_ns = at_ns;
     if (update->timer == 0)

@@ -7,6 +7,7 @@ apps_tests = [
   'export_samba',
   'export_samba_guests',
   'export_snapshots',
+  'export_times',
   'git',
   'lmdb',
   'overlay',
