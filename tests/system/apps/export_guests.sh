@@ -3,20 +3,11 @@
 # directories that only this test sees.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/../lib/manual_example.sh"
+. "$(dirname "$0")/../lib/keep_private.sh"
 [ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] || skip "only root can serve files as other users"
 
 recipe() { manual_example toystore-exports.7 "$1"; }
 host() { echo "10.0.0.$1"; }
-
-# keep_private DIRECTORY...: changes there end with the test.
-keep_private() {
-    local directory layers
-    for directory; do
-        layers=$(mktemp -d /run/layers.XXXXXX) && mkdir "$layers"/{upper,work} &&
-            mount -t overlay -o "lowerdir=$directory,upperdir=$layers/upper,workdir=$layers/work" none "$directory" ||
-            die "cannot cover $directory"
-    done
-}
 
 mount -t tmpfs none /run && ip address add 10.0.0.1/32 dev lo || die "cannot set up the namespaces"
 keep_private /mnt /srv

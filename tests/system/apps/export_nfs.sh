@@ -23,7 +23,7 @@ wait_for 20 rpcinfo -p 127.0.0.1 || die "rpcbind does not answer"
 cat >"$server/ganesha.conf" <<END
 NFS_KRB5 { Active_krb5 = false; }
 NFSv4 { RecoveryRoot = $server; Graceless = true; Only_Numeric_Owners = true; }
-$(manual_example toystore-exports.7 "Pseudo = /files" | sed "s|/mnt/toy|$share|")
+$(manual_example toystore-exports.7 "Pseudo = /mnt/toy" | sed "s|Pseudo = /mnt/toy|Pseudo = /files|; s|/mnt/toy|$share/files|")
 END
 
 begin_export() { # HOST
