@@ -91,6 +91,7 @@ test_samba() {
     mount_export "mount -t cifs" "s/SERVER/$fast_server/"
     check_listing
     mount_export "mount -t cifs"
+    must $client "$(recipe LookupCacheEnabled)"
     check_calls
     # Linux's client fails an fsync until it has opened the file again, also if Samba exports a local disk.
     check_restart restart_server open_files_without_fsync

@@ -19,13 +19,15 @@ STEPS_PER_SEQUENCE = 60
 PATIENCE_S = 60
 SMB_TICK_NS = 100
 MISSING_WAYS = {"nfs3": {"fallocate", "punch", "zero"}, "nfs4": {"zero"}, "smb": {"chmod", "fallocate", "zero"}}
+# Without an oplock, the SMB client of Linux 6.1 overfills the pipe of these reads, with a kernel warning, and hangs.
+BROKEN_READS = {"smb": {"sendfile", "splice"}}
 
 
 class Mounts:
     """Replaces the coherence test's cluster. Mount "a" is the export."""
 
     def __init__(self, protocol, exported, native, directory):
-        self.missing = MISSING_WAYS[protocol]
+        self.missing, self.broken_reads = MISSING_WAYS[protocol], BROKEN_READS.get(protocol, ())
         self.tops, self.directory, self.sequences = {"a": exported, "b": native}, directory, 0
 
     def path(self, mount, key):
@@ -53,6 +55,7 @@ class CloseToOpen(Generator):
         missing = sequence.cluster.missing
         self.mounts, self.mobility = ("a", "b"), 0.6
         self.writes = self.some([way for way in (*calls.WRITES, "truncate") if way not in missing])
+        self.reads = [way for way in self.reads if way not in sequence.cluster.broken_reads] or ["read"]
         self.attributes = [way for way in ("chmod", "utimes", "truncate") if way not in missing]
         actions = {self.write_once: 4, self.read_once: 6, self.look_up: 2, self.set_attribute: 1, self.replace: 1,
                    self.remove: 0.5, self.copy: 0.5}
