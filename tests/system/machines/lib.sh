@@ -48,6 +48,7 @@ END
 end_machines() {
     local status=$? address
     if [ "$status" != 0 ] || has_failed; then
+        cat "$work/failures" 2>/dev/null
         for address in "${!disks_of[@]}"; do
             patience=30 on "$address" journalctl --no-pager --lines 25 >"$work/journal-$address.log" 2>&1
         done

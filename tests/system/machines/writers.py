@@ -20,7 +20,7 @@ import threading
 import time
 
 WORK = pathlib.Path(sys.argv[1])
-PAUSE_S = 0.5
+PAUSE_S = 1  # emulated machines need about that long for a round
 SIZES = [1, 12, 75]  # in blocks: an inline file, one chunk, and several
 REMOVED = 2  # the version of a created file's removal
 
@@ -132,7 +132,7 @@ class Writer(threading.Thread):
                     request.unlink()
                 self.run_round(number, choices)
             except CallFailed:
-                time.sleep(5 * PAUSE_S)
+                time.sleep(3 * PAUSE_S)
             else:
                 note(f"rounds-{self.address}", "")
 
