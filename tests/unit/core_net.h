@@ -87,6 +87,13 @@ const struct layout *view_oldest(const struct core *core)
     return NULL;
 }
 
+bool view_connected_for(const struct core *core, uint64_t span_us)
+{
+    (void)core;
+    (void)span_us;
+    return true;
+}
+
 uint32_t view_partition_count(const struct core *core)
 {
     (void)core;
