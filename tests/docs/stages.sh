@@ -15,6 +15,7 @@ itself runner
 disk system disk
 rollback system recovery
 leaves system,leaks mount
+editor system apps
 mirror system mirror
 release system upgrade
 restores system accidents
@@ -32,7 +33,7 @@ END
 
 run 2 'the stages are: lint plain address ' tests/run --stage nothing
 run 2 'the stages are: lint plain address ' tests/run --stage
-run 2 'the folders are: system/accidents system/added_later system/containers system/disk ' tests/run system/nothing
+run 2 'the folders are: system/accidents system/added_later system/apps system/containers system/disk ' tests/run system/nothing
 run 2 'unit scenario sim fuzz docs system' tests/run nothing
 run 2 'does not go with a folder' tests/run --stage plain system/s3
 run 2 '--containers does not go with' tests/run --containers --stage plain
@@ -53,6 +54,7 @@ declare -A tests_of=(
     [system-cluster]='plain/disk'
     [system-repair]='plain/rollback'
     [system-mount]='plain/leaves'
+    [system-apps]='plain/editor'
     [system-snapshots]='plain/mirror'
     [system-release]='plain/release'
     [system-accidents]='plain/restores'
@@ -76,16 +78,16 @@ run 0 '4 passed, 0 failed' tests/run --machines --strict
 ran 'plain/machines_faults plain/machines_upgrade plain/machines_arm64 plain/exports'
 
 # A stage that fails does not stop the others, and repeats nothing.
-PLAN_disk=1 run 1 '27 passed, 1 failed' tests/run --all --strict
+PLAN_disk=1 run 1 '28 passed, 1 failed' tests/run --all --strict
 ran "${tests_of[*]}"
 [ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
-[ "$(tail -n 1 out)" = '27 passed, 1 failed' ] || fail "the totals are not the last line"
+[ "$(tail -n 1 out)" = '28 passed, 1 failed' ] || fail "the totals are not the last line"
 
 # A suite selects its tests in every stage, or in the given ones.
 run 0 '3 passed, 0 failed' tests/run fuzz
 ran 'plain/decoder sanitized/decoder libfuzzer/decoder'
 run 0 '1 passed, 0 failed' tests/run --stage address fuzz
 ran 'sanitized/decoder'
-run 0 '15 passed, 0 failed' tests/run --long system
-started 'disk rollback leaves mirror release restores reader guest machines machines machines exports keys later soak'
+run 0 '16 passed, 0 failed' tests/run --long system
+started 'disk rollback leaves editor mirror release restores reader guest machines machines machines exports keys later soak'
 finish
