@@ -41,6 +41,7 @@ def steps(guide, wanted, directory):
 def normalize(line, is_terminal):
     if not is_terminal:
         line = re.sub(r"(all is well); \d+ more nodes? can fail", r"\1", line)
+        line = re.sub(r"^quorum: ", "quorum ", line)
     line = re.sub(r"^(last check|last backup): .*", r"\1", line)
     line = re.sub(r"\d{4}-\d\d-\d\dT[\d.]+", "TIME", line)
     return re.sub(r"\d+ % full", "N % full", " ".join(line.split()))
@@ -49,7 +50,8 @@ def normalize(line, is_terminal):
 def check(expected, output):
     """Each expected line needs an output line of its own, in any order. "..." matches any text.
 
-    The guides show status as on a terminal. In a pipe, its summary ends before the fault tolerance.
+    The guides show status as on a terminal. In a pipe, its summary ends before the fault tolerance,
+    and the quorum is one of its fields.
     """
     text = pathlib.Path(output).read_text(errors="replace")
     is_terminal = not re.search(r"^toystore: .*all is well$", text, re.M)
