@@ -18,6 +18,10 @@ make_planned_project() {
     done
     make_sample_project "$1" <<<"$tests"
     : >tests/slow.txt
+    # The stages name some tests that the sample lacks.
+    while read -r name; do
+        [[ $tests == *"test('${name#*:}'"* ]] || sed -i "s/ $name\b//" tests/stages.txt
+    done < <(grep -o 'system:[a-z0-9_]*' "$1/tests/stages.txt")
     cat >planned.sh <<'END'
 # planned.sh NAME [OPTION]: the variable PLAN_NAME has the exit status of each run. The default is 0.
 echo "+$*" >>trace

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # exports.sh [PART...]: mounts the recipes of toystore-exports(7) with Linux's NFS and SMB clients. The parts are the
 # functions test_PART below; by default, all of them run.
+# shellcheck disable=SC2086 # addresses have no spaces
+
 # shellcheck source=tests/system/machines/exports_lib.sh
 . "$(dirname "$0")/exports_lib.sh"
 

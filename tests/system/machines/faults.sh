@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # faults.sh [FAULT...]: three virtual machines meet these faults, by default all, under verifying writers.
 # After each fault, the cluster must return to "all is well" by itself, or by the remedy that `status` names.
+# shellcheck disable=SC2016,SC2086 # the machines expand their commands, and addresses have no spaces
+
 # shellcheck source=tests/system/machines/cluster.sh
 . "$(dirname "$0")/cluster.sh"
 pause_s=120

@@ -17,6 +17,7 @@ if [ -z "${TOYSTORE_IN_NAMESPACE:-}" ]; then
     done
     bash "$here/prepare.sh" || exit 1
 fi
+# shellcheck disable=SC2034 # lib.sh reads it
 real_clock=1
 # shellcheck source=tests/system/lib.sh
 . "$here/../lib.sh"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Three virtual machines follow man/upgrade.md under verifying writers: from the package of release 0.4.0 to this one
 # under a hold, back, forward again, and past the point of no return. No call may fail, and a lock must last.
+# shellcheck disable=SC2086 # addresses have no spaces
+
 # shellcheck source=tests/system/machines/cluster.sh
 . "$(dirname "$0")/cluster.sh"
 # shellcheck source=tests/system/lib/release_package.sh
