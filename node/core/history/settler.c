@@ -144,7 +144,10 @@ bool settler_spans(struct core *core, uint64_t at_us)
         audit->stuck_at_us = 0;
     else if (audit->stuck_at_us == 0)
         audit->stuck_at_us = core->now_us + STUCK_MS * 1000ULL;
-    return core->now_us < audit->stuck_at_us || core->unsettled->admitted_us > at_us;
+    /* The wall clock may have been ahead at the admission. No stamp is later than the clock now. */
+    uint64_t *admitted_us = &core->unsettled->admitted_us;
+    *admitted_us = min_u64(*admitted_us, snapshot_clock_latest_us(core));
+    return core->now_us < audit->stuck_at_us || *admitted_us > at_us;
 }
 
 bool settler_blocks(struct core *core, uint64_t at_us, bool *blocked)

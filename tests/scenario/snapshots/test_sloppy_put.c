@@ -148,6 +148,20 @@ static void no_minute_is_listed_between_a_put_and_its_admission(void)
     expect_snapshot(between_us + minute_us, "sloppy");
 }
 
+/* C's clock was a day ahead at the admission, and has been corrected. */
+static void an_admission_under_a_fast_clock_does_not_stop_the_snapshots(void)
+{
+    start();
+    put_sloppy("sloppy");
+    heal();
+    take(A, "before");
+    cluster_core(C)->unsettled->admitted_us =
+        snapshot_clock_now_us(cluster_core(C)) + MINUTE_MS * 1000ULL * 60 * 24;
+    uint64_t before_us = newest_time(A);
+    cluster_run_ms(3 * MINUTE_MS);
+    assert_true(newest_time(A) > before_us);
+}
+
 static void a_put_is_admitted_while_history_is_off(void)
 {
     cluster_keeps_past(false);
@@ -170,6 +184,7 @@ int main(void)
         STORY(a_replaced_sloppy_put_stays_in_its_snapshot, 0),
         STORY(a_snapshot_waits_for_the_admission, WITHOUT(sloppy_unawaited)),
         STORY(no_minute_is_listed_between_a_put_and_its_admission, 0),
+        STORY(an_admission_under_a_fast_clock_does_not_stop_the_snapshots, 0),
         STORY(a_put_is_admitted_while_history_is_off, 0),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
