@@ -142,6 +142,17 @@ static bool a_sync_fetches_the_bodies_that_it_needs(void)
     return has_body(1, 0) && cluster_body(1, chunk_key(0))->synced;
 }
 
+static bool a_replica_without_a_disk_acknowledges_no_chunk(void)
+{
+    cluster_start(3);
+    for (unsigned node = 1; node < 3; node++)
+        for (unsigned disk = 0; disk < MODEL_DISKS; disk++)
+            cluster_bodies(node)->disks[disk] = DISK_FAILED;
+    struct toystore_request store = {
+        .type = TOYSTORE_STORE, .key = bytes_text(chunk_key(0)), .value = chunk_value(0)};
+    return cluster_call(0, &store)->status != TOYSTORE_OK && has_body(0, 0);
+}
+
 static bool a_former_replica_keeps_bodies_until_all_replicas_have_them(void)
 {
     cluster_start(4);
@@ -342,6 +353,7 @@ int main(void)
         cmocka_unit_test(a_failed_disk_costs_only_its_share),
         cmocka_unit_test(a_chunk_without_any_body_is_an_error_and_stays),
         RULE_TEST(a_sync_fetches_the_bodies_that_it_needs, sync_head_only),
+        RULE_TEST(a_replica_without_a_disk_acknowledges_no_chunk, store_head_only),
         RULE_TEST(a_former_replica_keeps_bodies_until_all_replicas_have_them, give_unconfirmed),
         RULE_TEST(a_body_is_fetched_from_a_former_replica, fill_replicas_only),
         RULE_TEST(a_body_that_arrives_after_the_deletion_is_dropped, fill_headless),
