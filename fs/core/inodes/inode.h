@@ -155,7 +155,7 @@ struct inodes {
     size_t valued_bytes;
     struct list attr_grants; /* oldest first (attr_lease.c) */
     size_t attr_grant_count;
-    struct list retries; /* requests/open.c */
+    struct list retries; /* requests/open_retry.c */
 };
 
 /* ---- inodes/table.c ---- */

@@ -1,4 +1,4 @@
-/* open: open, create and release.
+/* open: open and create.
  *
  * All handles of a file share one content, and see each other's changes at once. An open loads the
  * newest version. If local changes to an older one are pending, it first publishes them, which
@@ -8,7 +8,6 @@
  * handle uses direct I/O, which saves filling pages. If the file is opened again, each direct write
  * invalidates the cached pages (requests/write.c). */
 #include "fs/core/chunks/links.h"
-#include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/file_id.h"
 #include "fs/core/inodes/compat.h"
 #include "fs/core/listing/control.h"
@@ -19,8 +18,6 @@
 #include "fs/core/store/acl.h"
 
 #include <stdlib.h>
-
-enum { RETRY_MS = 2000 };
 
 struct opening {
     struct fs *fs;
@@ -45,45 +42,6 @@ static void opening_free(struct opening *opening)
     seen_free(&opening->newest);
     inode_release(opening->inode);
     free(opening);
-}
-
-static void open_retry_end(struct open_retry *retry)
-{
-    list_remove(&retry->link);
-    free(retry);
-}
-
-struct open_retry *open_retry_of(struct fs *fs, uint32_t thread)
-{
-    LIST_ITEMS (struct open_retry, retry, &fs->inodes->retries, link) {
-        if (fs_clock_ns(fs) >= retry->until_ns)
-            open_retry_end(retry);
-        else if (retry->thread == thread)
-            return retry;
-    }
-    return NULL;
-}
-
-/* A retry that the kernel denies sends no open. The next lookup of that file begins a new call. */
-void open_retry_note_lookup(struct fs *fs, uint32_t thread, uint64_t node)
-{
-    struct open_retry *retry = open_retry_of(fs, thread);
-    if (retry == NULL)
-        return;
-    retry->node = node;
-    if (node == 0 || (node == retry->refused && ++retry->lookups > 1))
-        open_retry_end(retry);
-}
-
-static void open_retry_begin(struct fs *fs, uint32_t thread, uint64_t node)
-{
-    struct open_retry *retry = open_retry_of(fs, thread);
-    if (retry != NULL)
-        open_retry_end(retry);
-    retry = base_alloc(sizeof *retry);
-    *retry = (struct open_retry){
-        .thread = thread, .until_ns = fs_clock_ns(fs) + RETRY_MS * 1000000ull, .refused = node};
-    list_push_back(&fs->inodes->retries, &retry->link);
 }
 
 static void open_fail(struct opening *opening, int error)
@@ -554,48 +512,4 @@ void fs_tmpfile(struct fs *fs, uint64_t parent_id, mode_t mode, int flags, struc
         open_new(parent, slice_of(NULL, 0), mode, flags & ~O_TRUNC, caller, done, arg);
     outbox_set_directory(opening->content->outbox, inode_prefix(parent));
     answer_open(opening);
-}
-
-/* ---- release ---- */
-
-struct releasing {
-    struct fs *fs;
-    struct content *content;
-    fs_done_fn *done;
-    void *arg;
-};
-
-static void released(void *arg, int error)
-{
-    struct releasing *releasing = arg;
-    (void)error; /* close(2) has returned; see handle_leave_changes() */
-    content_unref(releasing->content);
-    reclaim_unnamed(releasing->fs);
-    answer_ok(releasing->done, releasing->arg);
-    free(releasing);
-}
-
-void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg)
-{
-    struct handle *handle = handle_get(fs, id);
-    if (handle == NULL) {
-        answer_error(-EBADF, done, arg);
-        return;
-    }
-    struct content *content = handle->content;
-    if (content == NULL) {
-        handle_free(fs, handle);
-        answer_ok(done, arg);
-        return;
-    }
-    bool closes = handle_close_publishes(handle), was_writer = handle_writable(handle);
-    struct releasing *releasing = base_alloc(sizeof *releasing);
-    *releasing = (struct releasing){fs, content_ref(content), done, arg};
-    handle_leave_changes(handle);
-    handle_free(fs, handle);
-    content_lose_failed(content);
-    if (closes || (was_writer && content->writers == 0)) /* the log must not end with the content */
-        content_publish(content, released, releasing);
-    else
-        released(releasing, 0);
 }

@@ -5,7 +5,10 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
 
-/* ---- requests/open.c ---- */
+/* ---- requests/open_retry.c ---- */
+/* Records that an open of `node` by `thread` has failed with ESTALE. */
+void open_retry_begin(struct fs *fs, uint32_t thread, uint64_t node);
+void open_retry_end(struct open_retry *retry);
 /* Returns the state of the open that `thread` is retrying, or NULL. An open that finds its file
  * gone returns ESTALE, and the kernel repeats the lookup. That lookup reads the whole file, and the
  * second open uses its result, so no program gets ESTALE for a name that other mounts replace
@@ -13,9 +16,13 @@
 struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
 /* Records the result of a lookup by a thread that may be retrying; `node` is 0 after an error. */
 void open_retry_note_lookup(struct fs *fs, uint32_t thread, uint64_t node);
+
+/* ---- requests/release.c ---- */
 /* Closes a file handle (RELEASE) and publishes its changes if needed. Does not release its
  * locks. */
 void handle_release(struct fs *fs, uint64_t id, fs_done_fn *done, void *arg);
+
+/* ---- requests/open.c ---- */
 /* Creates a regular file without opening it, for mknod(2). */
 void make_closed_file(struct inode *parent, const char *name, mode_t mode, struct fs_caller caller,
                       fs_done_fn *done, void *arg);
