@@ -55,14 +55,23 @@ writers_go_on() {
 }
 
 # excuse ADDRESS...: these writers' calls may fail, until the next all_is_well.
-excuse() { (cd "$work" && touch "${@/#/excused-}"); }
+excuse() { (cd "$work" && touch was-interrupted "${@/#/excused-}"); }
+
+# A writer that was interrupted may have leaked chunks. Only then does the test follow the remedy for that.
+is_well() { # ADDRESS
+    on "$1" 'toystore status --wait 60 2>&1 >/dev/null' </dev/null >"$work/verdict"
+    sed "s/^/$SECONDS s: /" "$work/verdict" >>"$work/verdicts.log"
+    if [ -e "$work/was-interrupted" ] && grep -q 'toystore repair frees them' "$work/verdict"; then
+        must "$1" 'toystore repair'
+    fi
+    grep -qE '^toystore: 3 of 3 nodes, 3 copies, [0-9]+ % full, all is well' "$work/verdict"
+}
 
 # Waits until each node says "all is well" and the writers have recovered.
 all_is_well() {
     local address
     for address in "${nodes[@]}"; do
-        await "$address" 'toystore status --wait 60 2>&1 >/dev/null | tee /dev/stderr |
-            grep -E "^toystore: 3 of 3 nodes, 3 copies, [0-9]+ % full, all is well"'
+        eventually is_well "$address" || die "$address says: $(<"$work/verdict")"
     done
     writers_go_on
     rm -f "$work"/excused-*

@@ -49,16 +49,16 @@ power_cut_of_all() {
 pause_machine() {
     local reader end
     must $one 'echo old >/mnt/toy/cached'
-    rm -f "$work"/reader-{in,out} && mkfifo "$work/reader-in"
-    on $two 'until cat /mnt/toy/cached && read -rt 0.3; do :; done; echo "first: $(</mnt/toy/cached)"' \
-        <>"$work/reader-in" >"$work/reader-out" &
+    rm -f "$work/reader-out"
+    on $two 'last=$EPOCHSECONDS; while now=$EPOCHSECONDS; ((now - last < 100)); do
+        last=$now; cat /mnt/toy/cached; sleep 0.3; done; echo "first: $(</mnt/toy/cached)"' \
+        </dev/null >"$work/reader-out" &
     reader=$!
     eventually grep -q old "$work/reader-out" || die "cannot read the file"
     excuse $two
     $1
     end=$((SECONDS + pause_s))
     must $one 'echo new >/mnt/toy/cached'
-    echo >"$work/reader-in"
     writers_go_on $one
     await_dead $two
     sleep $((end > SECONDS ? end - SECONDS : 0))
