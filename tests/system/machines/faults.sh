@@ -20,8 +20,8 @@ check_control_files() { # ADDRESS
         grep -a new /mnt/control/flushed; grep -a old /mnt/control/unflushed; umount /mnt/control'
 }
 
-# await_warning ADDRESS ID: waits until `status` fails there, and has that warning.
-await_warning() { await "$1" "! toystore status --json >/run/status && grep '\"id\": \"$2\"' /run/status"; }
+# await_warning ADDRESS ID: waits until `status` has that warning there.
+await_warning() { await "$1" "toystore status --json | grep -F '\"id\": \"$2\"'"; }
 
 # await_dead ADDRESS: waits until machine 1 lists the node and the mount of that machine as dead.
 await_dead() { await $one "toystore members | grep -F $1: >/run/members && ! grep -v dead /run/members"; }
@@ -32,6 +32,7 @@ power_cut_of_one() {
     cut_power $two
     writers_go_on $one
     await_warning $one member_absent
+    must $one '! toystore status'
     boot $two
     check_control_files $two
 }
