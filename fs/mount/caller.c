@@ -6,7 +6,7 @@
 #include "mount/caller.h"
 #include "mount/proc.h"
 
-#include "base/hash.h"
+#include "fs/core/store/fs_types.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -135,10 +135,9 @@ uint64_t caller_program(uint32_t thread)
     int fd = proc_open(path);
     if (fd < 0)
         return 0;
-    ssize_t size = read(fd, name, sizeof name - 1);
+    ssize_t size = read(fd, name, sizeof name); /* ends with a newline */
     close(fd);
-    name[size > 0 ? size : 0] = '\0';
-    return size > 0 ? hash64(slice_str(name)) | 1 : 0;
+    return size > 0 ? fs_program_hash(slice_of(name, (size_t)size - 1)) : 0;
 }
 
 int caller_descriptor_inode(uint32_t thread, int fd, uint64_t *ret_inode)

@@ -41,8 +41,8 @@ bool caller_is_in_group(uint32_t thread, uint32_t gid);
 /* Returns true if the kernel is closing the thread's files because it has exited or was killed. */
 bool caller_is_exiting(uint32_t thread);
 
-/* Returns a hash of the name of the thread's process, which an exec sets, or 0 if /proc does not
- * show it. */
+/* Returns fs_program_hash() of the name of the thread's process, which an exec sets, or 0 if /proc
+ * does not show it. */
 uint64_t caller_program(uint32_t thread);
 /* Gets the inode number of the thread's descriptor `fd`, without a request to its file system.
  * Errors: -EBADF if the descriptor is closed; others if /proc does not show the number, as before

@@ -86,7 +86,7 @@ void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t co
     extent_map_copy(&before, &content->view.extents);
     bool is_durable = extent_map_is_durable(&before);
     enum find_result result = FIND_NOTHING;
-    content_truncate(content, 0);
+    content_truncate(content, 0, false);
     for (size_t i = 0; i < count && result != FIND_UNKNOWN; i++) {
         struct file_range rest = {ranges[i].offset, ranges[i].offset + ranges[i].size};
         for (; (result = extent_map_find(&before, rest, NULL, &piece)) == FIND_FOUND;

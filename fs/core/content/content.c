@@ -389,7 +389,7 @@ void content_lose_privileges(struct content *content, unsigned set_id)
 
 /* Logs a change of size. Extending the file is logged as CHANGE_GROW, so that it never cuts off
  * data that another mount appends before the publication. */
-static void truncate_to(struct content *content, uint64_t size, bool awaited)
+void content_truncate(struct content *content, uint64_t size, bool awaited)
 {
     bool grows = size > content->view.attributes.size;
     if (!grows)
@@ -401,15 +401,10 @@ static void truncate_to(struct content *content, uint64_t size, bool awaited)
                                             .awaited = awaited});
 }
 
-void content_truncate(struct content *content, uint64_t size)
-{
-    truncate_to(content, size, false);
-}
-
 void content_setattr(struct content *content, struct change change)
 {
     if (change.type == CHANGE_TRUNCATE)
-        truncate_to(content, change.offset, change.awaited);
+        content_truncate(content, change.offset, change.awaited);
     else
         content_change(content, change);
     if (change.type == CHANGE_TRUNCATE || (change.set & (SET_UID | SET_GID)))

@@ -237,7 +237,8 @@ enum { WRITE_APPEND = 1, WRITE_AWAITED = 2 };
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how);
 /* Begins to upload the last writes, if they are large enough for a chunk of their own. */
 void content_send_tail(struct content *content);
-void content_truncate(struct content *content, uint64_t size);
+/* An `awaited` truncation is undone if its publication fails. */
+void content_truncate(struct content *content, uint64_t size, bool awaited);
 /* Removes the file's capabilities, and its set-id bits as far as the CLEAR_ bits in `set_id` say.
  * A write, truncation or chown requires that. */
 void content_lose_privileges(struct content *content, unsigned set_id);

@@ -1,4 +1,4 @@
-/* compat: recognizes shell redirections, SQLite and LMDB (see inodes/compat.h). */
+/* compat: recognizes shell redirections, NFS servers, SQLite and LMDB (see inodes/compat.h). */
 #include "fs/core/inodes/compat.h"
 
 #include <unistd.h>
@@ -129,6 +129,15 @@ bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_
 {
     return handle->redirection && may_be_awaited(handle, offset + size) &&
            handle->content->outbox->unsent + size <= INLINE_SIZE_MAX;
+}
+
+bool compat_is_nfs_server(const struct fs *fs, uint32_t thread)
+{
+    if (!fs->config.exports)
+        return false;
+    uint64_t program = fs->config.program_of ? fs->config.program_of(thread) : 0;
+    return program == 0 || program == fs_program_hash(slice_str("ganesha.nfsd")) ||
+           program == fs_program_hash(slice_str("nfsd"));
 }
 
 bool compat_is_sqlite_shm(struct slice key)

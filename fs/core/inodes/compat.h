@@ -12,7 +12,10 @@
  * exec or exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any
  * close before the first write counts, because a missed redirection would hide a write error.
  * - SQLite and LMDB. Their processes share memory by mapping a file, which cannot work between
- *   mounts. Only one mount at a time may lock such a file. */
+ *   mounts. Only one mount at a time may lock such a file.
+ * - NFS servers. They acknowledge a truncation or a change of attributes as stable, so it is
+ *   published before it returns. After a crash, a client repeats only its writes, and would keep
+ *   the old end of the file. An NFSv3 server also never learns of a close. */
 #ifndef TOYSTORE_FS_INODES_COMPAT_H
 #define TOYSTORE_FS_INODES_COMPAT_H
 
@@ -29,6 +32,8 @@ void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, 
 bool compat_close_is_unchecked(const struct handle *handle, uint32_t thread);
 /* Returns true if this write is a small redirection, which returns only once it is published. */
 bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_t size);
+/* Returns true if the mount is exported, and `thread` is an NFS server's or cannot be inspected. */
+bool compat_is_nfs_server(const struct fs *fs, uint32_t thread);
 /* Returns true for the key of SQLite's shared-memory file, NAME-shm. */
 bool compat_is_sqlite_shm(struct slice key);
 /* Sets inode->has_mutexes if bytes that were read or written show an LMDB lock file. */

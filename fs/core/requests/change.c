@@ -3,6 +3,7 @@
  * it is for the attributes of a closed inline file whose data this mount does not have. */
 #include "fs/core/entries/dir_prefix.h"
 #include "fs/core/identity/identity.h"
+#include "fs/core/inodes/compat.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/acl.h"
@@ -124,6 +125,8 @@ static enum awaited awaited_of(const struct change_op *op)
     bool deferred = content->writers > 0 && has_unpublished_data(content) &&
                     (!content->publication || content->replacing);
     if (!deferred && !(op->by_handle && replaces))
+        return AWAITS_ALL;
+    if (!content->held && compat_is_nfs_server(op->fs, op->thread))
         return AWAITS_ALL;
     for (size_t i = 0; i < op->count && !content->held; i++)
         if (change_restricts(&op->changes[i], &content->view))

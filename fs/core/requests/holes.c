@@ -64,7 +64,7 @@ static void allocate(void *arg, int error)
     page_diff_note_zeroed(handle->inode, op->offset, punches ? end : op->offset);
     quotas_count_resize(content, before);
     if (!(op->mode & FALLOC_FL_KEEP_SIZE) && end > content->view.attributes.size)
-        content_truncate(content, end);
+        content_truncate(content, end, false);
     if (!(op->mode & FALLOC_FL_KEEP_SIZE))
         inode_note_extended(handle->inode, end);
     content_lose_privileges(content, op->set_id_to_clear);

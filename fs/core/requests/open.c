@@ -135,6 +135,14 @@ static void same_still(void *arg, int error, const struct seen *seen)
     owned(arg, same ? 0 : -ESTALE);
 }
 
+static void open_on_truncated(void *arg, int error)
+{
+    if (error < 0)
+        open_fail(arg, error);
+    else
+        answer_open(arg);
+}
+
 /* Applies O_TRUNC, and completes the open. */
 static void open_on_refreshed(void *arg, int error)
 {
@@ -143,12 +151,17 @@ static void open_on_refreshed(void *arg, int error)
     (void)error;
     if (opening->flags & O_TRUNC) {
         uint64_t before = content->view.extents.bytes;
+        bool is_awaited = compat_is_nfs_server(opening->fs, opening->caller.pid);
         content_note_changer(content, opening->caller.pid);
-        content_truncate(content, 0);
+        content_truncate(content, 0, is_awaited);
         page_diff_note_zeroed(opening->inode, 0, UINT64_MAX);
         inode_note_resized(opening->inode, 0);
         quotas_count_resize(content, before);
         content_lose_privileges(content, inode_set_id_to_clear(opening->inode, opening->caller));
+        if (is_awaited) {
+            content_publish(content, open_on_truncated, opening);
+            return;
+        }
         /* Other mounts see the old version until the publication. */
         content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
     }
@@ -494,7 +507,7 @@ void fs_create(struct fs *fs, uint64_t parent_id, const char *name, mode_t mode,
     }
     /* Whatever another mount makes there at this moment is truncated, too. */
     if (flags & O_TRUNC)
-        content_truncate(opening->content, 0);
+        content_truncate(opening->content, 0, false);
     dir_times_update(fs, inode_prefix(parent), fs_wall_ns(fs), parent->seen.attributes.mtime_ns);
     content_publish_later(opening->content, CREATE_DELAY_MS);
     answer_open(opening);

@@ -178,7 +178,7 @@ static void log_write(const struct writing *writing, struct handle *handle, stru
         content_punch(content, writing->offset, writing->size);
         page_diff_note_zeroed(handle->inode, writing->offset, end);
         if (end > content->view.attributes.size)
-            content_truncate(content, end);
+            content_truncate(content, end, false);
         return;
     }
     if (writing->source == SOURCE_CHUNK) {
@@ -226,7 +226,7 @@ static void write_now(struct writing *writing, struct slice data)
     uint64_t before = content->view.extents.bytes;
     bool lost = handle->truncated > content->lost_from && handle->truncated <= content->lost;
     if (handle->truncates && lost) {
-        content_truncate(content, 0);
+        content_truncate(content, 0, false);
         handle->truncated = content->logged;
         quotas_count_resize(content, before);
         before = 0;

@@ -8,6 +8,7 @@
 #include "fs/core/store/store_face.h"
 
 #include "base/base.h"
+#include "base/hash.h"
 #include "rules/loss_list.h"
 
 struct fs;
@@ -54,6 +55,12 @@ enum fs_quotas {
     FS_QUOTAS_ENFORCE
 };
 
+/* Returns a number for the name of a program. It is never 0. */
+static inline uint64_t fs_program_hash(struct slice name)
+{
+    return hash64(name) | 1;
+}
+
 struct fs_config {
     struct store_face face;
     uint32_t root_uid, root_gid, root_mode; /* defaults for the root directory */
@@ -98,7 +105,7 @@ struct fs_config {
     bool (*is_exiting)(uint32_t thread);
     /* Returns true if the thread is known to have the supplementary group `gid`. May be NULL. */
     bool (*is_in_group)(uint32_t thread, uint32_t gid);
-    /* Returns a hash of the name of the thread's program, or 0 if it is unknown. May be NULL. */
+    /* Returns fs_program_hash() of the thread's program, or 0 if it is unknown. May be NULL. */
     uint64_t (*program_of)(uint32_t thread);
     /* Returns 1 if the thread's descriptor `fd` refers to the file with these attributes, 0 if it
      * does not, and a negative errno if that is unknown. NULL: it is always unknown. */

@@ -22,6 +22,7 @@ check_nfs() { # SERVER VERSION RESTART
     check_snapshot /mnt/files/.toystore/at/before/files
     check_snapshot_list /mnt/files/.toystore/at
     check_calls
+    check truncation "sh -ec 'echo old >\$here/f; [ -s \$there/f ]; exec 3>\$here/f; [ ! -s \$there/f ]'"
     check_restart "$3"
 }
 
