@@ -21,9 +21,9 @@ release system upgrade
 restores system accidents
 reader system open_files
 guest system kernels
-machines_faults system machines
+machines_outages system machines
+machines_timing system machines
 machines_upgrade system machines
-machines_arm64 system machines
 exports system machines
 keys system s3
 later system added_later
@@ -60,9 +60,10 @@ declare -A tests_of=(
     [system-accidents]='plain/restores'
     [system-open]='plain/reader'
     [system-kernels]='plain/guest'
-    [machines-faults]='plain/machines_faults'
-    [machines-releases]='plain/machines_upgrade plain/machines_arm64'
-    [machines-exports]='plain/exports'
+    [machines-outages]='plain/machines_outages'
+    [machines-timing]='plain/machines_timing'
+    [machines-upgrade]='plain/machines_upgrade'
+    [machines-other]='plain/exports'
     [system-other]='plain/keys plain/later'
 )
 mapfile -t stages < <(sed -n 's/^\([^# ]\+\) .*/\1/p' tests/stages.txt)
@@ -75,7 +76,7 @@ for stage in "${stages[@]}"; do
 done
 
 run 0 '4 passed, 0 failed' tests/run --machines --strict
-ran 'plain/machines_faults plain/machines_upgrade plain/machines_arm64 plain/exports'
+ran 'plain/machines_outages plain/machines_timing plain/machines_upgrade plain/exports'
 
 # A stage that fails does not stop the others, and repeats nothing.
 PLAN_disk=1 run 1 '28 passed, 1 failed' tests/run --all --strict
