@@ -185,6 +185,21 @@ def open_files_without_fsync(exported, native):
     open_files(exported, native, sync=lambda fd: None)
 
 
+def full_disks(exported, native):
+    """After the event, the store refuses data. A program that never calls fsync must get an error too."""
+    for name in FILE_SIZES:
+        (native / f"{name}.old").write_bytes(b"old")
+    wait_for_event()
+    for name, size in FILE_SIZES.items():
+        for path in exported / f"{name}.old", exported / f"{name}.new":
+            try:
+                path.write_bytes(random.randbytes(size))
+            except OSError as error:
+                assert error.errno == errno.ENOSPC, f"{path}: {error}"
+            else:
+                raise AssertionError(f"{path} was written and closed without an error")
+
+
 def snapshot(exported, native):
     """A working directory and an open file in a snapshot continue after the event. Both arguments are in it."""
     os.chdir(exported / "a/b")
@@ -223,5 +238,5 @@ def confined(exported, native):
     assert is_refused(Path.touch, Path("new")) and not (moved / "new").exists()
 
 
-CHECKS = locks, names, listing, open_files, open_files_without_fsync, snapshot, confined
+CHECKS = locks, names, listing, open_files, open_files_without_fsync, full_disks, snapshot, confined
 {check.__name__: check for check in CHECKS}[sys.argv[1]](*map(Path, sys.argv[2:]))

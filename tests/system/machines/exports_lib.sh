@@ -70,6 +70,7 @@ set_up() {
     for number in 1 2 3 4 5; do ip address add "$(host $number)/24" dev lan || die "no address"; done
     cp "$here"/exports_*.py "$work/files"
     cp -r "$here"/../{coherence,s3} "$work/files"
+    for number in 1 2 3; do mount --mkdir -t tmpfs -o size=900m none "$work/d$number" || die "no disk"; done
     start_cluster 3 "${production_probes[@]}"
     wait_for 20 ts 1 config retention none || die "config retention" # Samba shows one snapshot per minute
     start_mount native --seed "$(host 1)" --host "$(host 4)" "${production_probes[@]}"
@@ -122,6 +123,17 @@ across() {
 hand_over() { must $server 'mount -o remount,restart /mnt/toy'; }
 drop_caches() { must $server 'sync && echo 3 >/proc/sys/vm/drop_caches && echo 3 >/proc/sys/vm/drop_caches'; }
 
+is_full() {
+    local number
+    for number in 1 2 3; do cat /dev/zero >>"$work/d$number/filler"; done
+    ! head -c 1000 /dev/urandom | dd of="$native/probe" conv=fsync
+} 2>/dev/null
+fill_disks() { eventually is_full || die "full disks accept data"; }
+free_disks() {
+    rm "$work"/d[123]/filler
+    await $server 'head -c 3000000 /dev/urandom >/mnt/toy/probe && sync /mnt/toy/probe'
+}
+
 # Stops $service, mounts the store again, and starts the service.
 restart_server() {
     must $server "systemctl stop $service"
@@ -138,6 +150,8 @@ check_calls() {
         git -C \$there fsck --strict
         diff -r --exclude=.git /mnt/toy/files/repository \$there'"
     across hand_over check handover "$client_check open_files \$here \$there"
+    across fill_disks check full "$client_check full_disks \$here \$there"
+    free_disks
 }
 
 # check_restart EVENT [CHECK]
