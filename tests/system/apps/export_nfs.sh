@@ -20,6 +20,10 @@ rpcbind -f >>"$work/rpcbind.log" 2>&1 &
 pid_of[rpcbind]=$!
 wait_for 20 rpcinfo -p 127.0.0.1 || die "rpcbind does not answer"
 
+# RPC clients draw their source ports from below 1024, so one of them may have the port of the quota service.
+socat TCP-LISTEN:875,fork /dev/null &
+pid_of[rpc_client]=$!
+
 cat >"$server/ganesha.conf" <<END
 NFS_KRB5 { Active_krb5 = false; }
 NFSv4 { RecoveryRoot = $server; Graceless = true; Only_Numeric_Owners = true; }
