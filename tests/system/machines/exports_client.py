@@ -200,15 +200,23 @@ def full_disks(exported, native):
                 raise AssertionError(f"{path} was written and closed without an error")
 
 
-def snapshot(exported, native):
-    """A working directory and an open file in a snapshot continue after the event. Both arguments are in it."""
+def snapshot_directory(exported, native):
+    """A working directory in a snapshot continues after the event. Both arguments are in that snapshot.
+
+    No file may be open meanwhile: it would keep all its ancestors in the server's cache.
+    """
     os.chdir(exported / "a/b")
-    with open_unbuffered("large", "rb") as file:
-        wait_for_event()
-        assert file.readall() == (native / "a/b/large").read_bytes()
+    wait_for_event()
     assert sorted(os.listdir()) == sorted(os.listdir(native / "a/b"))
     for name in "small", "../../top":
         assert Path(name).read_bytes() == (native / "a/b" / name).read_bytes()
+
+
+def snapshot_file(exported, native):
+    """An open file in a snapshot continues after the event. Both arguments are in that snapshot."""
+    with open_unbuffered(exported / "a/b/large", "rb") as file:
+        wait_for_event()
+        assert file.readall() == (native / "a/b/large").read_bytes()
 
 
 def is_refused(call, path):
@@ -238,5 +246,6 @@ def confined(exported, native):
     assert is_refused(Path.touch, Path("new")) and not (moved / "new").exists()
 
 
-CHECKS = locks, names, listing, open_files, open_files_without_fsync, full_disks, snapshot, confined
+CHECKS = (locks, names, listing, open_files, open_files_without_fsync, full_disks, snapshot_directory, snapshot_file,
+          confined)
 {check.__name__: check for check in CHECKS}[sys.argv[1]](*map(Path, sys.argv[2:]))

@@ -161,7 +161,10 @@ check_listing() { check listing "$client_check listing $exported/many /mnt/toy/f
 
 # check_snapshot DIRECTORY: that is the client's path of "files" in the snapshot.
 check_snapshot() {
-    across drop_caches check snapshot "$client_check snapshot $1/old /mnt/toy/.toystore/at/before/files/old"
+    local name
+    for name in snapshot_directory snapshot_file; do
+        across drop_caches check $name "$client_check $name $1/old /mnt/toy/.toystore/at/before/files/old"
+    done
     drop_caches
     check restore "cp -r $1/old \$here"
     diff -r "$work/old" "$native/files/$label-restore/old" || fail "$label: the copy from the snapshot differs"
