@@ -180,7 +180,8 @@ ask 200 "$url/grows.bin"
 says '^meanwhile$'
 ask 204 -T "$work/large" "$url/large.bin"
 curl -s --limit-rate 4M --max-time 1 -T "$work/large" "$url/half.bin" -o /dev/null && fail "it was not cut off"
-curl -s --limit-rate 4M --max-time 1 -T <(head -c 9000000 /dev/zero) "$url/large.bin" -o /dev/null && fail "nor this"
+# Not --max-time: curl 7.88 may take it for the end of its input, and then completes the chunked body.
+timeout 1 curl -s --limit-rate 4M -T - "$url/large.bin" -o /dev/null </dev/zero && fail "nor this"
 wait_for 10 curl -sf -o /dev/null "$url/.toystore/health" || fail "a broken upload stops the node"
 ask 404 "$url/half.bin"
 ask 200 "$url/large.bin"
