@@ -20,7 +20,9 @@ import threading
 import time
 
 WORK = pathlib.Path(sys.argv[1])
-PAUSE_S = 1  # emulated machines need about that long for a round
+# A writer rests as long as its round took, within these limits, so that it cannot saturate slow machines.
+PAUSE_MIN_S, PAUSE_MAX_S = 1, 10
+RETRY_S = 4
 SIZES = [1, 12, 75]  # in blocks: an inline file, one chunk, and several
 REMOVED = 2  # the version of a created file's removal
 
@@ -124,17 +126,18 @@ class Writer(threading.Thread):
     def run(self):
         choices, request = random.Random(self.address), WORK / f"verify-{self.address}"
         for number in itertools.count():
-            time.sleep(PAUSE_S)
             try:
                 if request.exists():
                     for file in list(self.files):
                         self.verify(file)
                     request.unlink()
+                began = time.monotonic()
                 self.run_round(number, choices)
             except CallFailed:
-                time.sleep(3 * PAUSE_S)
+                time.sleep(RETRY_S)
             else:
                 note(f"rounds-{self.address}", "")
+                time.sleep(min(max(time.monotonic() - began, PAUSE_MIN_S), PAUSE_MAX_S))
 
 
 all_files = []
