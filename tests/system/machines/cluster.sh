@@ -23,12 +23,19 @@ set_up_node() { install_package "$1" && mount_disks "$1"; }
 # Mounts are set up minutes before any fault, so their configuration is on the disks.
 sync_disks() { must "$1" sync; }
 
+set_probe_interval() { must "$1" "echo 'probe-interval = $probe_ms' >>/etc/toystore/toystored.conf"; }
+
+# deploy [PROBE_MS]: the argument replaces the default probe interval of all nodes and mounts.
 deploy() {
-    local address
+    local address probe_ms=${1:-}
     for address in "${nodes[@]}"; do new_node "$address"; done
     boot "${nodes[@]}"
     say "the machines are up"
     together set_up_node "${nodes[@]}"
+    if [ -n "$probe_ms" ]; then
+        together set_probe_interval "${nodes[@]}"
+        placeholders[_netdev]=_netdev,probe-interval=$probe_ms
+    fi
     follow deployment.md "Install with systemd"
     instead_on="${writers[*]}" follow deployment.md "Mount at boot (fstab)"
     together sync_disks "${nodes[@]}"

@@ -26,7 +26,11 @@ install_everywhere() {
 make_release_package 8
 cp "$work"/old/*.deb "$work/files/old.deb"
 ln -s "$BUILD/fs" "$work/new"
-package=old deploy
+# After each refuted suspicion, release 0.4.0 compares all partitions. On emulated machines, that load causes the next
+# suspicion.
+probe_ms=
+[ "$accelerator" != tcg ] || probe_ms=5000
+package=old deploy $probe_ms
 must $one 'systemd-run flock /mnt/toy/lock sleep infinity'
 
 follow upgrade.md "Upgrade a cluster" 01
