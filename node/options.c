@@ -367,7 +367,9 @@ static void note_repetition(struct toystore_config *config, struct options_more 
 {
     const char *name = line ? line->name : other->name, *earlier = NULL;
     if (line == &lines[OPTION_data] || line == &lines[OPTION_host])
-        earlier = option_given(config, line - lines) ? *text_field(config, line) : NULL;
+        earlier = option_given(config, (enum option_index)(line - lines))
+                      ? *text_field(config, line)
+                      : NULL;
     else if (other != NULL && other->type == MORE_TEXT)
         earlier = *more_text(more, other);
     if (earlier != NULL && strcmp(earlier, value) != 0)

@@ -37,7 +37,7 @@ struct ancestors {
     struct ancestor {
         char *path;
         struct vfs_node *node; /* NULL: it was reported */
-    } * items;
+    } *items;
     size_t count, capacity;
 };
 

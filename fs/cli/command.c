@@ -23,10 +23,7 @@ const struct cli_option cli_options[CLI_OPTION_COUNT] = {
 };
 
 const struct command commands[] = {
-#define USES(option, text)                                                                         \
-    {                                                                                              \
-        CLI_OPTION_##option, text                                                                  \
-    }
+#define USES(option, text) {CLI_OPTION_##option, text}
 #define COMMAND(word, ...) {.name = word, __VA_ARGS__},
 #include "cli/commands.def"
     {.name = NULL}};

@@ -33,7 +33,7 @@ void jobs_add(struct jobs *jobs, const char *name, job_fn *run, const void *arg)
         .name = base_string(slice_str(name)), .run = run, .arg = arg, .status = -ETIME};
 }
 
-static _Noreturn void child_run(const struct job *job, int output_fd, int errors_fd)
+[[noreturn]] static void child_run(const struct job *job, int output_fd, int errors_fd)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (dup2(output_fd, STDOUT_FILENO) < 0 || dup2(errors_fd, STDERR_FILENO) < 0)

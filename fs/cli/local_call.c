@@ -104,7 +104,7 @@ void local_close_from(int first_fd)
         close((int)fd);
 }
 
-static _Noreturn void child_run(local_call_fn *function, const char *path, int pipe_fd)
+[[noreturn]] static void child_run(local_call_fn *function, const char *path, int pipe_fd)
 {
     struct buf reply = {0};
     prctl(PR_SET_PDEATHSIG, SIGKILL);

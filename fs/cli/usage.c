@@ -80,7 +80,7 @@ struct survey {
         struct survey *survey;
         struct slice path;
         struct quota_usage usage;
-    } * quotas;
+    } *quotas;
 };
 
 static void survey_on_list(void *arg, const struct toystore_result *result)

@@ -53,7 +53,7 @@ struct taker {
     struct level {
         uint64_t inode;
         struct directory found;
-    } * levels; /* the directories that the full walk is in, by depth */
+    } *levels; /* the directories that the full walk is in, by depth */
     size_t level_capacity;
 };
 

@@ -26,7 +26,7 @@ static void draw(const struct progress *progress, const char *end)
     fprintf(stderr, "\r%s ", progress->verb);
     if (has_bar) {
         char bar[WIDTH + 1] = {0};
-        double filled = (double)progress->done_bytes / (double)total * WIDTH;
+        double filled = (double)progress->done_bytes / (double)total * (double)WIDTH;
         for (unsigned i = 0; i < WIDTH; i++)
             bar[i] = i + 1 <= filled ? '#' : '.';
         fprintf(stderr, "[%s] ", bar);

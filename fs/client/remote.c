@@ -94,7 +94,7 @@ struct shared_get {
     struct get_reader {
         toystore_done_fn *done;
         void *arg;
-    } * readers;
+    } *readers;
     size_t count, capacity;
 };
 

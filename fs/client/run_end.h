@@ -7,11 +7,11 @@
 #include "client/progress.h"
 
 /* Prints "toystore: OBJECT: MESSAGE" and ends the process with `status`. */
-_Noreturn void run_stop(int status, const char *object, const char *format, ...)
+[[noreturn]] void run_stop(int status, const char *object, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Ends the process after a failure that has been printed. */
-_Noreturn void run_exit(int status);
-_Noreturn void run_stop_disconnected(const struct store_client *client);
+[[noreturn]] void run_exit(int status);
+[[noreturn]] void run_stop_disconnected(const struct store_client *client);
 /* Makes run_stop() and run_exit() call `before_exit` with the exit status. */
 void run_at_exit(void (*before_exit)(int status));
 

@@ -5,7 +5,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -62,10 +62,10 @@ static const char *parse(const char *text, bool of_bytes, uint64_t *ret)
     uint64_t value = 0;
     bool overflows = false;
     for (size_t i = 0; i < whole_size && !overflows; i++)
-        overflows = __builtin_mul_overflow(value, 10u, &value) ||
-                    __builtin_add_overflow(value, (unsigned)(whole[i] - '0'), &value);
-    if (overflows || __builtin_mul_overflow(value, unit.factor, &value) ||
-        __builtin_add_overflow(value, scale_fraction(fraction, fraction_size, unit.factor), &value))
+        overflows =
+            ckd_mul(&value, value, 10u) || ckd_add(&value, value, (unsigned)(whole[i] - '0'));
+    if (overflows || ckd_mul(&value, value, unit.factor) ||
+        ckd_add(&value, value, scale_fraction(fraction, fraction_size, unit.factor)))
         return "it must be less than 16E";
     *ret = value;
     return NULL;

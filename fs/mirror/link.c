@@ -333,7 +333,7 @@ void link_stop_malformed(const struct link *link)
     run_stop(EXIT_NO, link->run->client->command, "%s has sent an invalid message", link->peer);
 }
 
-static _Noreturn void stop_for_greeting(struct link *link, const char *expected)
+[[noreturn]] static void stop_for_greeting(struct link *link, const char *expected)
 {
     char quoted[QUOTED_MAX + 1] = "";
     struct slice got = unread(link);

@@ -40,8 +40,8 @@ struct scratch_buf link_take_bytes(struct link *link);
 void link_catch_signals(bool on);
 
 /* Stops the run with the reason why the link is broken. */
-_Noreturn void link_stop(struct link *link);
+[[noreturn]] void link_stop(struct link *link);
 /* Stops the run because the other side has broken the rules of the stream. */
-_Noreturn void link_stop_malformed(const struct link *link);
+[[noreturn]] void link_stop_malformed(const struct link *link);
 
 #endif

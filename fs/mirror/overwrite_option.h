@@ -6,7 +6,7 @@
 #include "mirror/run.h"
 
 /* Stops the run, and says that `command` needs --overwrite `code`, because of `cause`. */
-_Noreturn void overwrite_refuse(const struct run *run, const char *cause, uint32_t code,
-                                const char *command);
+[[noreturn]] void overwrite_refuse(const struct run *run, const char *cause, uint32_t code,
+                                   const char *command);
 
 #endif

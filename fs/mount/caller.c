@@ -124,7 +124,7 @@ static bool is_thread_of(uint32_t thread, uint32_t process)
 /* Runs at the close of each empty file, so it avoids /proc/THREAD/status, which is slow. */
 uint64_t caller_program(uint32_t thread)
 {
-    static _Thread_local uint32_t process;
+    static thread_local uint32_t process;
     char path[32], name[64];
     if (thread == 0 || !proc_matches_pids())
         return 0;

@@ -9,7 +9,7 @@
 static pthread_once_t opened = PTHREAD_ONCE_INIT;
 static int directory = -1;
 static bool matches;
-static _Thread_local bool may_wait;
+static thread_local bool may_wait;
 
 /* Before you add a pattern, check in fs/proc/ of Linux that the file takes none of
  * exec_update_lock, cred_guard_mutex and mmap_lock. Stable kernels have added such locks. */

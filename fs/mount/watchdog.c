@@ -39,7 +39,7 @@ static int open_abort(unsigned device)
     return openat(connections, path, O_WRONLY);
 }
 
-_Noreturn static void watchdog_main(int pipe_fd)
+[[noreturn]] static void watchdog_main(int pipe_fd)
 {
     unsigned device;
     int signal, file = -1;

@@ -18,10 +18,7 @@ struct shape {
     const char *values; /* separated by spaces; NULL: any text */
 };
 #define CHILDREN(...) .children = ((const struct shape[]){__VA_ARGS__, {0}})
-#define TEXT(text)                                                                                 \
-    {                                                                                              \
-        .name = (text)                                                                             \
-    }
+#define TEXT(text)    {.name = (text)}
 
 /* ---- the schemas ---- */
 

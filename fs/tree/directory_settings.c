@@ -20,7 +20,7 @@ struct items {
             struct quota_item quota;
             struct class_item class;
         };
-    } * at;
+    } *at;
     size_t count;
 };
 

@@ -11,9 +11,9 @@
 
 enum { FIELDS = 8 };
 
-_Static_assert((TOYSTORE_KEY_SIZE_MAX + TRASH_FAILURE_SIZE_MAX + 9 * FIELDS) * TRASH_ENTRIES_MAX <
-                   TOYSTORE_VALUE_SIZE_MAX,
-               "a full list fits into its record");
+static_assert((TOYSTORE_KEY_SIZE_MAX + TRASH_FAILURE_SIZE_MAX + 9 * FIELDS) * TRASH_ENTRIES_MAX <
+                  TOYSTORE_VALUE_SIZE_MAX,
+              "a full list fits into its record");
 
 static bool read_entry(struct cursor *cursor, struct trash_entry *ret)
 {

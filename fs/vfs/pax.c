@@ -15,7 +15,7 @@ struct header {
     char type, target[NAME_FIELD_SIZE];
     char magic[6], version[2], user[32], group[32], major[8], minor[8], prefix[155], rest[12];
 };
-_Static_assert(sizeof(struct header) == PAX_BLOCK, "a header is a block");
+static_assert(sizeof(struct header) == PAX_BLOCK, "a header is a block");
 
 /* ---- records: "LENGTH KEY=VALUE\n", where the length counts its own digits ---- */
 

@@ -5,7 +5,7 @@
 
 #include "wire/file_pieces.h"
 
-_Static_assert((int)VFS_SMALL_MAX == (int)INLINE_SIZE_MAX, "a small file costs no extra request");
+static_assert((int)VFS_SMALL_MAX == (int)INLINE_SIZE_MAX, "a small file costs no extra request");
 
 struct slice vfs_xattrs_of(const struct seen *seen)
 {

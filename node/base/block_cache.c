@@ -13,7 +13,7 @@ struct free_block {
 };
 
 /* The blocks of class N have at least N * STEP bytes. */
-static _Thread_local struct {
+static thread_local struct {
     enum { CACHE_UNUSED, CACHE_OPEN, CACHE_CLOSED } state;
     struct free_block *first[CLASSES];
     size_t bytes[CLASSES];

@@ -29,13 +29,13 @@ static struct lasting_disk_file *file_of(struct lasting_file *base)
 static int file_read(struct scratch_file *base, uint64_t offset, void *bytes, size_t size)
 {
     struct scratch_file *data = &file_of(container_of(base, struct lasting_file, file))->data->file;
-    return data->read_at(data, offset, bytes, size);
+    return temporary_file_read(data, offset, bytes, size);
 }
 
 static int file_write(struct scratch_file *base, uint64_t offset, const void *bytes, size_t size)
 {
     struct scratch_file *data = &file_of(container_of(base, struct lasting_file, file))->data->file;
-    return data->write_at(data, offset, bytes, size);
+    return temporary_file_write(data, offset, bytes, size);
 }
 
 static int sync_directory(const char *directory)
@@ -56,7 +56,7 @@ static int write_synced(const struct temporary_file *like, const char *path, str
     out.path = path;
     out.reserve = like->reserve + bytes.size;
     unlink(path);
-    int error = out.file.write_at(&out.file, 0, bytes.data, bytes.size);
+    int error = temporary_file_write(&out.file, 0, bytes.data, bytes.size);
     if (error == 0 && fdatasync(out.fd) < 0)
         error = -errno;
     temporary_file_close(&out);
@@ -94,7 +94,8 @@ static int file_load(struct lasting_file *base, struct buf *out)
     temporary_file_init(&in, file->data->directory);
     in.path = path;
     buf_reserve(out, (size_t)status.st_size);
-    int error = in.file.read_at(&in.file, 0, out->blob->data + out->size, (size_t)status.st_size);
+    int error =
+        temporary_file_read(&in.file, 0, out->blob->data + out->size, (size_t)status.st_size);
     out->size += error == 0 ? (size_t)status.st_size : 0;
     temporary_file_close(&in);
     return error;

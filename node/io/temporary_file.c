@@ -43,7 +43,7 @@ static int check_free_space(struct temporary_file *file)
     return 0;
 }
 
-static int file_read(struct scratch_file *base, uint64_t offset, void *data, size_t size)
+int temporary_file_read(struct scratch_file *base, uint64_t offset, void *data, size_t size)
 {
     struct temporary_file *file = container_of(base, struct temporary_file, file);
     int error = file->is_cancelled ? -ECANCELED : file->fd < 0 ? create(file) : 0;
@@ -59,7 +59,7 @@ static int file_read(struct scratch_file *base, uint64_t offset, void *data, siz
     return 0;
 }
 
-static int file_write(struct scratch_file *base, uint64_t offset, const void *data, size_t size)
+int temporary_file_write(struct scratch_file *base, uint64_t offset, const void *data, size_t size)
 {
     struct temporary_file *file = container_of(base, struct temporary_file, file);
     int error = file->is_cancelled ? -ECANCELED : file->fd < 0 ? create(file) : 0;
@@ -87,8 +87,8 @@ void temporary_file_init(struct temporary_file *file, const char *directory)
     if (directory == NULL || directory[0] == '\0')
         directory = "/var/tmp";
     char *copy = base_string(slice_str(directory));
-    *file =
-        (struct temporary_file){.file = {file_read, file_write, copy}, .directory = copy, .fd = -1};
+    *file = (struct temporary_file){
+        .file = {temporary_file_read, temporary_file_write, copy}, .directory = copy, .fd = -1};
 }
 
 void temporary_file_close(struct temporary_file *file)

@@ -23,6 +23,9 @@ struct temporary_file {
 
 /* Prepares a temporary file in `directory`, which is copied. NULL: $TMPDIR, or else /var/tmp. */
 void temporary_file_init(struct temporary_file *file, const char *directory);
+/* The functions in `file->file`, for callers that know its type. */
+int temporary_file_read(struct scratch_file *base, uint64_t offset, void *data, size_t size);
+int temporary_file_write(struct scratch_file *base, uint64_t offset, const void *data, size_t size);
 /* Closes and so deletes the file. May block while the file system frees the space. */
 void temporary_file_close(struct temporary_file *file);
 

@@ -82,7 +82,7 @@ uint8_t annex_list_name_last_byte(struct slice name)
         uint8_t lead = name.data[next];
         next += 1U + (lead >= LEAD_OF_TWO) + (lead >= LEAD_OF_THREE) + (lead >= LEAD_OF_FOUR);
     }
-    return name.data[name.size - 1] & (uint8_t) ~(next == name.size - 1 ? HIGH_BIT : SECOND_BIT);
+    return name.data[name.size - 1] & (uint8_t)~(next == name.size - 1 ? HIGH_BIT : SECOND_BIT);
 }
 
 void annex_list_name_decode(char *name)

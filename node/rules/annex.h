@@ -45,7 +45,7 @@ uint8_t annex_list_name_last_byte(struct slice name);
  *
  * On a directory, the flag says that it has bucket settings, and may have annexes at any depth. */
 #define FLAG_VERSIONED (1U << 7)
-_Static_assert((FLAG_VERSIONED & DIRECTORY_DELEGATED) == 0, "a bucket is not delegated");
+static_assert((FLAG_VERSIONED & DIRECTORY_DELEGATED) == 0, "a bucket is not delegated");
 
 /* The entry of a version list has the flag too, and in `rdev` a *tally* of the data files that the
  * list names. A tally and a twin number both begin with the *slot* of their key, a short hash, so a

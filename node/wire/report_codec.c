@@ -3,10 +3,7 @@
 
 #include "base/json.h"
 
-#define SCALAR_TYPE(T)                                                                             \
-    {                                                                                              \
-        AS_##T, sizeof(REQUIRED_##T), offsetof(OPTIONAL_##T, is_known), NULL, NULL                 \
-    }
+#define SCALAR_TYPE(T) {AS_##T, sizeof(REQUIRED_##T), offsetof(OPTIONAL_##T, is_known), NULL, NULL}
 const struct report_type U64_type = SCALAR_TYPE(U64), I64_type = SCALAR_TYPE(I64),
                          BOOL_type = SCALAR_TYPE(BOOL), TEXT_type = SCALAR_TYPE(TEXT),
                          BYTES_type = SCALAR_TYPE(BYTES),

@@ -90,9 +90,7 @@ REPORT_LIST(ANY_list, any_list, uint8_t) /* the layout of every list, for the co
 #define REPORT_ROW(presence, type, name)                                                           \
     {#name, FIELD_##presence, &type##_type, offsetof(described, name)},
 #define REPORT_LIST_TYPE(kind, item)                                                               \
-    {                                                                                              \
-        kind, sizeof(struct any_list), offsetof(struct any_list, is_known), NULL, &item##_type     \
-    }
+    {kind, sizeof(struct any_list), offsetof(struct any_list, is_known), NULL, &item##_type}
 #define REPORT_DEFINE(S)                                                                           \
     static const struct report_field *S##_fields(void)                                             \
     {                                                                                              \
@@ -110,15 +108,14 @@ REPORT_LIST(ANY_list, any_list, uint8_t) /* the layout of every list, for the co
 #define field_or(field, fallback) ((field).is_known ? (field).value : (fallback))
 /* True if the TEXT field, optional or not, is known and equals `word`. */
 #define field_is(field, word)                                                                      \
-    _Generic((field), struct optional_text                                                         \
-             : optional_text_is, default                                                           \
-             : required_text_is)(field, word)
+    _Generic((field), struct optional_text: optional_text_is, default: required_text_is)(field,    \
+                                                                                         word)
 bool optional_text_is(struct optional_text field, const char *word);
 bool required_text_is(const char *field, const char *word);
 bool list_has_text(struct text_list list, const char *text);
 /* Points `item` at each item of a list. An unknown list has none. */
 #define FOR_ITEMS(item, list)                                                                      \
-    for (__typeof__(*(list).items) *item = (list).items;                                           \
+    for (typeof(*(list).items) *item = (list).items;                                               \
          (item) != NULL && (item) < (list).items + (list).count; (item)++)
 /* The JSON key of a field, for code that edits JSON as it was received. */
 #define FIELD_KEY(S, name) (&#name[0 * offsetof(struct S, name)])
@@ -127,8 +124,8 @@ bool list_has_text(struct text_list list, const char *text);
 
 /* Appends a zeroed item to `*list`, which becomes known, and returns it. Earlier items may move. */
 #define REPORT_APPEND(arena, list)                                                                 \
-    ((__typeof__((list)->items))report_append(arena, ((void)sizeof(list)->is_known, list),         \
-                                              sizeof *(list)->items))
+    ((typeof((list)->items))report_append(arena, ((void)sizeof(list)->is_known, list),             \
+                                          sizeof *(list)->items))
 void *report_append(struct arena *arena, void *list, size_t item_size);
 #define report_copy(arena, text) arena_string(arena, slice_str(text))
 /* Appends formatted text to a struct text_list. */

@@ -11,8 +11,8 @@
 #pragma GCC visibility push(default)
 
 static _Atomic uint64_t *rows;
-static __typeof__(rocksdb_iter_next) *real_next;
-static __typeof__(rocksdb_get_pinned_cf) *real_get;
+static typeof(rocksdb_iter_next) *real_next;
+static typeof(rocksdb_get_pinned_cf) *real_get;
 
 __attribute__((constructor)) static void begin(void)
 {

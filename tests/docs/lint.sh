@@ -7,7 +7,7 @@
 top=$1 build=$2 mode=${3:-} release=3154f3d python_release=1b805b21
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || { echo "SKIP: this checkout has no history" && exit 77; }
-for tool in shellcheck clang-format clang-tidy flake8; do
+for tool in shellcheck clang-format-22 clang-tidy-22 flake8; do
     command -v $tool >/dev/null || { echo "SKIP: $tool is not installed" && exit 77; }
 done
 # git does not recognize a file that was moved into a subfolder and has also changed much.
@@ -42,7 +42,7 @@ done < <(git diff --name-only --diff-filter=A -M -l 0 "$python_release")
 
 tidy=(--quiet --extra-arg=-Wno-unknown-warning-option) # gcc has warnings that clang does not know
 shell_options=()
-files_per_call=1 # of a second file, the analyzer of clang-tidy 14 says that its va_list is not initialized
+files_per_call=1 # the analyzer takes long, and unevenly so
 if [ "$mode" = --quick ]; then
     database=$(mktemp -d) || exit 1
     trap 'rm -rf "$database"' EXIT
@@ -70,6 +70,6 @@ fi
 status=0
 printf '%s\0' "${scripts[@]}" | xargs -0 -P "$(nproc)" -n 1 shellcheck "${shell_options[@]}" || status=1
 flake8 "${python[@]}" || status=1
-clang-format --dry-run -Werror "${new[@]}" || status=1
-printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n $files_per_call clang-tidy "${tidy[@]}" 2>/dev/null || status=1
+clang-format-22 --dry-run -Werror "${new[@]}" || status=1
+printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n $files_per_call clang-tidy-22 "${tidy[@]}" 2>/dev/null || status=1
 exit $status

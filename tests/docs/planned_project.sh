@@ -40,7 +40,7 @@ END
     printf '#!/bin/sh\n# build_release.sh\ntouch "$1/releases.built"\n' >tests/system/upgrade/build_release.sh
     chmod +x tests/system/upgrade/build_release.sh
     # The sample has no C source, so this compiler is good enough for libFuzzer.
-    ln -s "$(type -P true)" bin/clang
+    ln -s "$(type -P true)" bin/clang-22
     PATH=$work/bin:$PATH
     unset TOYSTORE_SIM_SEED
 }

@@ -1,4 +1,4 @@
-# Fuzz targets: one line a decoder. In the normal build each is a short test; with CC=clang and
+# Fuzz targets: one line a decoder. In the normal build each is a short test; with CC=clang-22 and
 # -Dc_args=-fsanitize=fuzzer-no-link each is a libFuzzer program. Both run a fixed number of inputs from a
 # fixed seed. If FUZZ_SECONDS is set, they run for that time instead.
 fuzz_targets = {

@@ -227,7 +227,7 @@ static enum recovery_kind recover(const struct search *search, struct state *sta
         if (put->proposal.ballot == 0 || plan.kind < RECOVERY_JOINT ||
             (plan.kind == RECOVERY_JOINT && put->durable))
             continue;
-        state->promised_puts &= (uint8_t) ~(1U << i);
+        state->promised_puts &= (uint8_t)~(1U << i);
         put->acknowledgements = ALL;
     }
     return plan.kind;

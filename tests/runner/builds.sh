@@ -16,7 +16,7 @@ build_targets() {
     sanitized) build "$directory" "${plain[@]}" "${sanitized[@]}" -Db_sanitize=address,undefined ;;
     threads) build "$directory" "${plain[@]}" "${sanitized[@]}" -Db_sanitize=thread ;;
     libfuzzer)
-        CC=clang build "$directory" -Dauto_features=enabled "${sanitized[@]}" -Db_sanitize=address,undefined \
+        CC=clang-22 build "$directory" -Dauto_features=enabled "${sanitized[@]}" -Db_sanitize=address,undefined \
             "-Dc_args=-g1 -fsanitize=fuzzer-no-link"
         ;;
     *) setup_die "tests/stages.txt names the build '$1', which tests/runner/builds.sh lacks" ;;
@@ -29,10 +29,10 @@ configure() { build_targets "$1"; }
 
 clang_has_libfuzzer() {
     local probe
-    command -v clang >/dev/null || return 1
+    command -v clang-22 >/dev/null || return 1
     probe=$(mktemp -d) || return 1
     echo 'int LLVMFuzzerTestOneInput(const char *d, long n) { return d[0] == n; }' >"$probe/t.c"
-    clang -fsanitize=fuzzer,address "$probe/t.c" -o "$probe/t" >/dev/null 2>&1
+    clang-22 -fsanitize=fuzzer,address "$probe/t.c" -o "$probe/t" >/dev/null 2>&1
     local found=$?
     rm -rf "$probe"
     return $found

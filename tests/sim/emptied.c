@@ -182,7 +182,7 @@ static void restart_nodes(struct sim *sim)
 
 static const char *find_chunk(const struct sim *sim)
 {
-    static _Thread_local char text[200];
+    static thread_local char text[200];
     struct stored found = find_stored(sim, KEY_CHUNKS);
     if (found.key.size == 0)
         found = find_stored(sim, KEY_PAGES);

@@ -162,7 +162,7 @@ static void check_reduced_chmod(struct slice acl, uint32_t old_mode, uint32_t wa
         assert_int_equal(after & ~(before | stated), 0);
         assert_int_equal(after & ~left, 0);
         if (user & IS_NAMED) /* its entry, which is the second, still denies */
-            assert_int_equal(after & ~acl.data[4 + 8 + 2], 0);
+            assert_int_equal(after & ~(unsigned)acl.data[4 + 8 + 2], 0);
         bool keeps_rest = ((shown ^ wanted) & 077) == 0;
         bool only_adds = (shown & ~wanted) == 0 && (user & IN_NAMED_GROUP) == 0;
         if ((user & IS_NAMED) && (keeps_rest || only_adds))

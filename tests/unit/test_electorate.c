@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-static const uint8_t cluster[CLUSTER_ID_SIZE] = "a test cluster..";
+[[gnu::nonstring]] static const uint8_t cluster[CLUSTER_ID_SIZE] = "a test cluster..";
 
 static struct layout *make(uint32_t number, uint32_t first_id, uint32_t count, uint32_t n,
                            uint32_t w, uint32_t r)

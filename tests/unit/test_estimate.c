@@ -9,7 +9,7 @@
 
 static const double partitions = 1024, records = 2e8, chunks = 5e7, chunk_bytes = 1e6;
 
-#define assert_near(got, wanted) assert_in_range((got)*1000 / (wanted), 990, 1010)
+#define assert_near(got, wanted) assert_in_range((got) * 1000 / (wanted), 990, 1010)
 #define assert_unknown(value)    assert_true((value) < 0)
 
 /* A node that owns `owned` of all partitions, and has `with_records` and `with_bodies` of those. No

@@ -68,7 +68,7 @@ static void setxattr_is_shortened(void **state)
     struct setting {
         struct fuse_in_header header;
         struct fuse_setxattr_in in;
-        char name_and_value[10];
+        [[gnu::nonstring]] char name_and_value[10];
     } request = {.header = {.opcode = FUSE_SETXATTR},
                  .in = {.size = 3, .flags = 1, .setxattr_flags = FUSE_SETXATTR_ACL_KILL_SGID},
                  .name_and_value = "user.a\0val"};

@@ -10,7 +10,7 @@
 
 #include "base/prng.h"
 
-static const uint8_t cluster[CLUSTER_ID_SIZE] = "a test cluster..";
+[[gnu::nonstring]] static const uint8_t cluster[CLUSTER_ID_SIZE] = "a test cluster..";
 
 struct spec {
     size_t count;

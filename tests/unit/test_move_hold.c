@@ -162,7 +162,7 @@ static void all_get_their_turn(void **state)
     (void)state;
     static struct move move;
     static struct core core = {.id = 1, .config.storing = true, .move = &move, .now_us = 1};
-    static const uint8_t cluster[CLUSTER_ID_SIZE] = "a test cluster..";
+    [[gnu::nonstring]] static const uint8_t cluster[CLUSTER_ID_SIZE] = "a test cluster..";
     struct layout_member members[MEMBERS] = {{0}};
     for (size_t i = 0; i < MEMBERS; i++)
         members[i] = (struct layout_member){.id = i + 1, .weight = 100};

@@ -542,7 +542,7 @@ static void a_large_file_goes_on_under_a_name_given_elsewhere(void **state)
     static uint8_t bytes[100005];
     fill(bytes, sizeof bytes, 1);
     for (unsigned i = 0; i < 5; i++)
-        bytes[100000 + i] = (uint8_t) "more\n"[i];
+        bytes[100000 + i] = (uint8_t)"more\n"[i];
     write_large(a, "f", bytes, 100000);
     uint64_t handle = open_file(a, "f", O_RDWR | O_APPEND);
     assert_int_equal(append(a, handle, "more\n"), 0);
@@ -753,7 +753,7 @@ static void a_file_that_is_linked_while_it_is_removed_keeps_what_is_written(void
     static uint8_t bytes[100005];
     unsigned kept = 0;
     for (unsigned i = 0; i < 5; i++)
-        bytes[100000 + i] = (uint8_t) "more\n"[i];
+        bytes[100000 + i] = (uint8_t)"more\n"[i];
     for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
         struct fs_answer removed = {.error = 1}, linked = {.error = 1};
         write_large(a, "f", bytes, 100000);

@@ -177,7 +177,7 @@ int run_diff(struct cli *cli)
         is_followed = side_read(&old, cli, old_us, VFS_FOLLOW);
         is_followed = side_read(&new, cli, new_us, VFS_FOLLOW) && is_followed;
         old.exists = old.exists && is_followed;
-        new.exists = new.exists &&is_followed;
+        new.exists = new.exists && is_followed;
     }
     int status = EXIT_NO;
     if (!is_followed)

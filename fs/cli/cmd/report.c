@@ -19,8 +19,7 @@
 #include <unistd.h>
 
 enum { LOCAL_MS = 4000, SEARCH_MS = 6000, COLLECT_MS = 20000, WRITE_MS = 17000 };
-_Static_assert(3 * LOCAL_MS + SEARCH_MS + COLLECT_MS + WRITE_MS <= 55000,
-               "it ends within a minute");
+static_assert(3 * LOCAL_MS + SEARCH_MS + COLLECT_MS + WRITE_MS <= 55000, "it ends within a minute");
 
 /* Adds a job for each local mount or process. */
 static void add_for_each(struct jobs *jobs, const struct facts *facts, enum fact_kind kind,

@@ -65,7 +65,7 @@ static bool next_piece(const struct range_walk *walk, uint64_t offset, struct sp
         return true;
     }
     bool shared = !op_none(&new.chunk) && op_equal(&new.chunk, &old.chunk) &&
-                  new.start == old.start &&new.checksum == old.checksum;
+                  new.start == old.start && new.checksum == old.checksum;
     ret->size = min_u64(new.size, old.size);
     ret->relation = shared ? RELATION_SHARED : RELATION_UNKNOWN;
     return true;

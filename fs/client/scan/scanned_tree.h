@@ -113,8 +113,8 @@ void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, cons
  * not answer, and the second always. */
 void scanned_tree_stop_at_outage(const struct scanned_tree *scanned, const char *path,
                                  const struct reply *reply);
-_Noreturn void scanned_tree_stop(struct scanned_tree *scanned, const char *path,
-                                 const struct reply *reply);
+[[noreturn]] void scanned_tree_stop(struct scanned_tree *scanned, const char *path,
+                                    const struct reply *reply);
 /* Ends a walk on scanned->io, and stops the run if a failure has cut it short. */
 void scanned_tree_end_walk(struct scanned_tree *scanned, struct walk *walk);
 /* Reads the target of the symbolic link `entry`, which has been inspected. The caller frees it. */

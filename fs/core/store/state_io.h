@@ -43,7 +43,7 @@ struct slice state_bytes(struct state_io *io, struct slice bytes); /* borrowed f
 #define STATE_FIELD(io, field)                                                                     \
     do {                                                                                           \
         uint64_t state_value = state_number(io, (uint64_t)(field));                                \
-        (field) = (__typeof__(field))state_value;                                                  \
+        (field) = (typeof(field))state_value;                                                      \
     } while (0)
 
 /* These save or restore a handover field, which may hold NULL. The old value is not freed. */

@@ -69,8 +69,8 @@ static void inspection_end(struct inspection *inspection)
     scanned_tree_close(&inspection->scanned);
 }
 
-static _Noreturn void stop_for_changes(const struct receiver *receiver,
-                                       const struct comparison *comparison)
+[[noreturn]] static void stop_for_changes(const struct receiver *receiver,
+                                          const struct comparison *comparison)
 {
     comparison_print(comparison);
     run_stop(

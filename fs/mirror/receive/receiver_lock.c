@@ -68,8 +68,7 @@ static void identify(struct receiver_lock *lock)
     FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
     if (file && fscanf(file, "%39s", boot) == 1 && stat("/proc/self/ns/net", &namespace) == 0 &&
         lock->socket >= 0)
-        snprintf(lock->machine, sizeof lock->machine, "%s/%ju ", boot,
-                 (uintmax_t) namespace.st_ino);
+        snprintf(lock->machine, sizeof lock->machine, "%s/%ju ", boot, (uintmax_t)namespace.st_ino);
     if (file)
         fclose(file);
     snprintf(lock->own, sizeof lock->own, "%s%s", *lock->machine ? lock->machine : "- ", token);
@@ -137,7 +136,7 @@ static void lock_on_put(void *arg, const struct toystore_result *result)
     lock->renewed_ms = lock->attempt_ms;
 }
 
-static _Noreturn void stop_for_status(const struct receiver_lock *lock)
+[[noreturn]] static void stop_for_status(const struct receiver_lock *lock)
 {
     run_stop(lock->status == TOYSTORE_NO_SPACE ? EXIT_NO : EXIT_NO_QUORUM, lock->run->directory,
              "cannot lock the directory against other receivers: %s; see toystore status",

@@ -90,8 +90,8 @@ static bool has_content_of(const struct tree_entry *new, const struct tree_entry
 {
     return op_equal(&new->identity.version, &old->identity.version) ||
            (op_equal(&new->identity.file, &old->identity.file) &&
-            new->identity.content_version == old->identity.content_version &&new->attr.mtime_ns ==
-                old->attr.mtime_ns &&new->attr.size == old->attr.size);
+            new->identity.content_version == old->identity.content_version &&
+            new->attr.mtime_ns == old->attr.mtime_ns && new->attr.size == old->attr.size);
 }
 
 /* Returns true if data loss may have reverted the source's `file`, which was not written since the

@@ -19,7 +19,7 @@ enum { LATE_MS = 500 }; /* half of the shortest -o timeout */
 
 /* How long the kernel may cache the attributes that come with a lookup, in seconds. This saves
  * GETATTR requests between open and close; see inodes/attr_lease.c. */
-#define ATTR_SECONDS (FS_ATTR_MS / 1000.0)
+#define ATTR_SECONDS ((double)FS_ATTR_MS / 1000)
 
 /* ---- lifetime and interruption ---- */
 

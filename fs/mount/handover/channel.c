@@ -138,7 +138,7 @@ void program_become_supervisor(const struct program *program, int channel)
 }
 
 /* Executes the program in the forked child. If that fails, sends E and the errno as one byte. */
-_Noreturn static void candidate_main(const struct execution *execution, pid_t parent)
+[[noreturn]] static void candidate_main(const struct execution *execution, pid_t parent)
 {
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -73,13 +73,14 @@ static inline bool handover_is_pending(const struct handover *handover)
 void handover_note_launch(struct handover *handover, const struct mount_options *options,
                           const char *mountpoint);
 /* Reports the failure to the process that has started this one, and exits without any cleanup. */
-_Noreturn void handover_reject(const struct handover *handover, const char *reason);
+[[noreturn]] void handover_reject(const struct handover *handover, const char *reason);
 
 /* Gives the options the old worker's data directory and current seeds. */
 void handover_adjust_options(const struct handover *handover, struct mount_options *options);
 /* Runs ROLE_CHECK: tests the secrets, certificates, addresses and data directory that a worker
  * would need, reports the result to the old worker, and exits. */
-_Noreturn void handover_check(const struct handover *handover, const struct mount_options *options);
+[[noreturn]] void handover_check(const struct handover *handover,
+                                 const struct mount_options *options);
 /* Applies the oom_score_adj that an administrator gave the old worker; see oom_score.h. Call it
  * before any fork. */
 void handover_adopt_oom_score(const struct handover *handover);
@@ -99,6 +100,6 @@ bool handover_leave(struct handover *handover, const struct handover_parts *part
                     const sigset_t *signals);
 /* Exits after a handover; the mount's first process execs the supervisor instead. A client stays a
  * cluster member, so it still blocks garbage collection and protocol upgrades. */
-_Noreturn void handover_exit(const struct handover *handover);
+[[noreturn]] void handover_exit(const struct handover *handover);
 
 #endif

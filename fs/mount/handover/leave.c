@@ -450,7 +450,7 @@ bool handover_leave(struct handover *handover, const struct handover_parts *part
     return leaves;
 }
 
-_Noreturn void handover_exit(const struct handover *handover)
+[[noreturn]] void handover_exit(const struct handover *handover)
 {
     if (handover->role != ROLE_FIRST)
         _exit(0);

@@ -138,7 +138,7 @@ void handover_free(struct handover *handover)
     handover_state_free(&handover->state);
 }
 
-_Noreturn void handover_reject(const struct handover *handover, const char *reason)
+[[noreturn]] void handover_reject(const struct handover *handover, const char *reason)
 {
     struct channel_message message = {.fd_count = 0};
     snprintf(message.text, sizeof message.text, "F%s", reason);
@@ -207,7 +207,8 @@ static int check_address(const char *option, const char *text, char *error, size
 }
 
 /* Whatever makes the new worker fail here would also stop the fallback. */
-_Noreturn void handover_check(const struct handover *handover, const struct mount_options *options)
+[[noreturn]] void handover_check(const struct handover *handover,
+                                 const struct mount_options *options)
 {
     const struct options_more *more = &options->more;
     char error[1000];

@@ -16,7 +16,7 @@ enum { WATCHES_MAX = 1 << 20 };
 static bool node_of(const char *hex, uint64_t *ret)
 {
     uint32_t halves[2];
-    for (size_t i = 0; i < sizeof halves; i++) {
+    for (size_t i = 0; i < sizeof *ret; i++) {
         unsigned byte;
         if (sscanf(hex + 2 * i, "%2x", &byte) != 1)
             return false;

@@ -25,10 +25,10 @@
 enum { PROCESSES_MAX = 8192, THREAD_SLOTS = 256, COST = 200 };
 enum { HURRIED_COST = 20 }; /* frequent scans may take a twentieth of a core */
 
-#define MS                  1000000ull
-#define SOON_NS             (10 * MS)
-#define CACHED_NS           (50 * MS) /* after a request, the kernel may add watches without another */
-#define INTERVAL_NS_MAX     (1000 * MS) /* between inspections of a busy process without watches */
+#define MS              1000000ull
+#define SOON_NS         (10 * MS)
+#define CACHED_NS       (50 * MS) /* after a request, the kernel may add watches without another */
+#define INTERVAL_NS_MAX (1000 * MS)     /* between inspections of a busy process without watches */
 #define INTERVAL_WATCHER_NS (100 * MS)  /* the same, with watches */
 #define IDLE_WATCHER_NS     (2000 * MS) /* between inspections of an idle process with watches */
 #define FORGET_NS           (60000 * MS)

@@ -6,7 +6,7 @@
 
 struct vfs_xattr s3_keep_etag(const struct vfs_result *file)
 {
-    static _Thread_local char value[S3_ETAG_XATTR_SIZE];
+    static thread_local char value[S3_ETAG_XATTR_SIZE];
     struct s3_object_info object;
     s3_object_describe(file, &object);
     if (object.etag_stored || object.size <= VFS_SMALL_MAX)

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-_Static_assert(TREE_BUCKETS == 64, "the bitmap is one word");
+static_assert(TREE_BUCKETS == 64, "the bitmap is one word");
 
 static void put_tree(struct buf *out, uint32_t partition, const struct tree *tree)
 {

@@ -311,7 +311,7 @@ static void sweep_end(struct core *core, struct operation *operation)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct file_sweep *file = file_sweep_of(operation);
-    void (*done)(struct core * core) = file->done;
+    void (*done)(struct core *core) = file->done;
     pace_end(core, &file->step);
     sweep->files[operation->handle] = NULL;
     sweep->file_count--;

@@ -122,7 +122,7 @@ static int reconcile_value_files(struct rocksdb_store *self, struct reconciling 
                                  const char *mark, const char *aside,
                                  struct repair_progress *progress)
 {
-    _Static_assert(ROCKS_FILES == ROCKS_FAMILIES - 1, "the index is complete before it is read");
+    static_assert(ROCKS_FILES == ROCKS_FAMILIES - 1, "the index is complete before it is read");
     int status = 0;
     for (; state->family < ROCKS_FAMILIES && status == 0; state->family++, state->cursor.size = 0)
         status = derive_family(self, state, mark, progress);

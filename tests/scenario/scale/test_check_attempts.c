@@ -108,7 +108,7 @@ static void add_chunks_to_fetch(struct core *core, uint64_t handle,
 }
 
 /* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
-__typeof__(survey_start) __real_survey_start, __wrap_survey_start;
+typeof(survey_start) __real_survey_start, __wrap_survey_start;
 
 bool __wrap_survey_start(struct core *core, enum survey_depth depth, node_id leaver,
                          survey_done_fn *done, uint64_t handle)

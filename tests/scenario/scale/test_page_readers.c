@@ -31,7 +31,7 @@ static struct file_page pages[PARTS_MAX];
 static size_t chunk_count, page_count;
 
 /* NOLINTBEGIN(*-reserved-identifier): the linker prescribes these names */
-__typeof__(coord_fetch) __real_coord_fetch, __wrap_coord_fetch;
+typeof(coord_fetch) __real_coord_fetch, __wrap_coord_fetch;
 
 void __wrap_coord_fetch(struct core *core, const struct toystore_request *request,
                         ask_done_fn *done, uint64_t handle)

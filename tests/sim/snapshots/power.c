@@ -66,7 +66,7 @@ static void cut_and_read(struct sim *sim)
 }
 
 /* Runs in the child process, and sends the reason of a failure to `fd`. */
-static __attribute__((noreturn)) void run_copy(struct sim *sim, int fd)
+[[noreturn]] static void run_copy(struct sim *sim, int fd)
 {
     if (setjmp(sim->failure) == 0) {
         cut_and_read(sim);

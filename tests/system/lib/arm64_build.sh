@@ -35,7 +35,8 @@ arm64_build_programs() { # DIRECTORY
     local emulator=(qemu-aarch64 -cpu cortex-a53 "$lib/ld-linux-aarch64.so.1" --library-path "$lib")
     cat >"$1/cross.new" <<END
 [binaries]
-c = ['aarch64-linux-gnu-gcc', '--sysroot=$sysroot']
+# Debian's GCC for arm64 is too old, and provides only the linker and the runtime library.
+c = ['clang-22', '--target=aarch64-linux-gnu', '--sysroot=$sysroot']
 ar = 'aarch64-linux-gnu-ar'
 strip = 'aarch64-linux-gnu-strip'
 pkg-config = 'pkg-config'

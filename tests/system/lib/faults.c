@@ -379,7 +379,7 @@ static long long asleep_us(void)
 /* Read again every 20 ms: a node looks at its clock with each event. */
 static long long ahead_s(void)
 {
-    static _Thread_local long long ahead, read_ms = -1000;
+    static thread_local long long ahead, read_ms = -1000;
     struct timespec now;
     char text[64];
     real_clock(CLOCK_MONOTONIC, &now);

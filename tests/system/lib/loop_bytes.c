@@ -11,7 +11,7 @@
 
 enum { LARGE_COPY = 8192 };
 
-static _Thread_local volatile uint64_t *count; /* NULL on other threads */
+static thread_local volatile uint64_t *count; /* NULL on other threads */
 
 __attribute__((constructor)) static void map_count(void)
 {
@@ -34,7 +34,7 @@ static ssize_t counted(ssize_t size)
 #define DECLARE_NEXT(function)                                                                     \
     union {                                                                                        \
         void *symbol;                                                                              \
-        __typeof__(function) *call;                                                                \
+        typeof(function) *call;                                                                    \
     } next = {dlsym(RTLD_NEXT, #function)}
 
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): libc's names are reserved */

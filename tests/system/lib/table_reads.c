@@ -20,9 +20,9 @@ static struct shared {
     _Atomic uint64_t running;             /* reads that have begun and not ended */
     _Atomic uint64_t delay_us;            /* the test sets it: each read takes so long */
     _Atomic uint64_t held;                /* the test sets it: no read ends while it is not 0 */
-} * shared;
+} *shared;
 
-static _Thread_local bool is_loop;
+static thread_local bool is_loop;
 
 __attribute__((constructor)) static void map_shared(void)
 {
@@ -56,7 +56,7 @@ static ssize_t read_at(int fd, void *bytes, size_t size, int64_t offset)
             usleep((useconds_t)atomic_load(&shared->delay_us));
         atomic_fetch_sub(&shared->running, 1);
     }
-    static _Thread_local union {
+    static thread_local union {
         void *symbol;
         ssize_t (*call)(int, void *, size_t, int64_t);
     } next;

@@ -17,7 +17,7 @@ if [ -z "${TOYSTORE_IN_NAMESPACE:-}" ]; then # the namespaces have no route to t
     # shellcheck source=tests/system/lib/arm64_build.sh
     . "$here/../lib/arm64_build.sh"
     [ "$(uname -m)" = x86_64 ] || { echo "SKIP: the host is not an x86-64 machine" >&2 && exit 77; }
-    for tool in aarch64-linux-gnu-gcc qemu-aarch64 apt-get; do
+    for tool in clang-22 aarch64-linux-gnu-ld qemu-aarch64 apt-get; do
         command -v $tool >/dev/null || { echo "SKIP: $tool is not installed" >&2 && exit 77; }
     done
     arm64_fetch_libraries "$cross" || { echo "SKIP: the mirror does not provide the arm64 libraries" >&2 && exit 77; }

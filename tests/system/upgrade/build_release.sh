@@ -30,9 +30,12 @@ if [ ! -d "$directory/bin" ]; then
         setup_die "cannot extract $release"
     programs=(fs/toystored fs/mount.toystore fs/cli/toystore)
     [ "$2" != 1 ] || programs[0]=node/toystored
+    # The compilers of those releases zeroed a whole union in an initializer, as clang still does.
+    zero_unions=-fzero-init-padding-bits=unions
+    ${CC:-cc} $zero_unions -fsyntax-only -x c /dev/null 2>/dev/null || zero_unions=
     # Only the time of the build counts. Without auto_features, the release's tests are not configured.
     CCACHE_DISABLE=1 top=$directory/source targets=${programs[*]} build "$directory/build" \
-        -Dauto_features=disabled -Dbuildtype=plain -Dwarning_level=0 "-Dc_args=-w -pipe" >&2
+        -Dauto_features=disabled -Dbuildtype=plain -Dwarning_level=0 "-Dc_args=-w -pipe $zero_unions" >&2
     mkdir -p "$directory/bin.new"
     mv "${programs[@]/#/$directory/build/}" "$directory/bin.new" &&
         mv "$directory"/bin{.new,} || exit 1

@@ -42,7 +42,8 @@ static void a_long_plan_decodes_unless_it_is_cut(void **state)
     struct tree base, tree;
     struct plan plan, cut;
     struct buf room = {0};
-    assert_true(plan_decode(&base, encode_plan(&base, &tree), &plan));
+    struct scratch_buf encoded = encode_plan(&base, &tree);
+    assert_true(plan_decode(&base, encoded, &plan));
     assert_int_equal(plan.tree.count, tree.count);
     for (uint32_t i = 1; i < tree.count; i += 2) {
         struct arena arena = {0};

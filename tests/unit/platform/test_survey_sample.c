@@ -32,8 +32,8 @@ static void add_request(struct request request)
 }
 
 /* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
-__typeof__(disk_scan) __wrap_disk_scan;
-__typeof__(body_measure) __wrap_body_measure;
+typeof(disk_scan) __wrap_disk_scan;
+typeof(body_measure) __wrap_body_measure;
 
 void __wrap_disk_scan(struct core *core, enum toystore_space space, struct slice from,
                       struct slice to, size_t limit, struct resume resume)

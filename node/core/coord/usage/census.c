@@ -4,11 +4,9 @@
 #include <stdlib.h>
 
 #define SORTERS_OF(census)                                                                         \
-    {                                                                                              \
-        &(census)->level, &(census)->next_level, &(census)->entries, &(census)->directories,       \
-            &(census)->files, &(census)->twins, &(census)->lines, &(census)->relocated,            \
-            &(census)->arrivals                                                                    \
-    }
+    {&(census)->level,       &(census)->next_level, &(census)->entries,                            \
+     &(census)->directories, &(census)->files,      &(census)->twins,                              \
+     &(census)->lines,       &(census)->relocated,  &(census)->arrivals}
 
 /* ---- tasks ---- */
 

@@ -126,7 +126,7 @@ struct census {
     struct cached_line {
         uint32_t line;
         struct sum_amount amount;
-    } * cached_lines;
+    } *cached_lines;
 };
 
 /* ---- census.c ---- */

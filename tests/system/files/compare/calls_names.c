@@ -198,7 +198,7 @@ static void unmake(int directory, const char *kind, unsigned number)
  * are seen; each of the rest must be, once. */
 int64_t do_list_while(struct actor *actor, const struct step *step, struct result *ret)
 {
-    _Alignas(struct dirent64) char entries[400];
+    alignas(struct dirent64) char entries[400];
     char *lines[LISTED_MAX];
     size_t count = 0;
     long got = 0;

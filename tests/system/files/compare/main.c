@@ -63,7 +63,7 @@ struct job {
     unsigned sequences, differ;
 };
 
-_Noreturn static void misused(void)
+[[noreturn]] static void misused(void)
 {
     fputs(usage, stderr);
     for (int i = 0; i < CALLS; i++)

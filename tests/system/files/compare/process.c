@@ -79,7 +79,7 @@ static bool fork_into(struct result *result)
     return false;
 }
 
-_Noreturn static void play(struct cast *cast, unsigned side, unsigned seat, int directory)
+[[noreturn]] static void play(struct cast *cast, unsigned side, unsigned seat, int directory)
 {
     struct shared *shared = cast->sides[side].shared;
     struct actor actor;

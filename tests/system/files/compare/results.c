@@ -95,9 +95,7 @@ static const struct {
     const char *why;
 } NUMBERS[] = {
 #define NUMBER(field, same, why)                                                                   \
-    {                                                                                              \
-#field, offsetof(struct stat, field), sizeof(((struct stat *)0)->field), same, why         \
-    }
+    {#field, offsetof(struct stat, field), sizeof(((struct stat *)0)->field), same, why}
     NUMBER(st_mode, same_value, ""),
     NUMBER(st_uid, same_value, ""),
     NUMBER(st_gid, same_value, ""),
