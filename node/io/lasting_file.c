@@ -138,7 +138,7 @@ uint64_t lasting_files_bytes(const char *directory)
         struct stat status;
         if (path_of(path, directory, i / 2, i % 2 == 0 ? DATA : CHECKPOINT) &&
             lstat(path, &status) == 0)
-            bytes += (uint64_t)status.st_blocks * S_BLKSIZE;
+            bytes += (uint64_t)status.st_blocks * 512;
     }
     return bytes;
 }

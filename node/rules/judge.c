@@ -95,7 +95,7 @@ static enum toystore_status set_attributes(const struct version *old, const stru
     version->value = old->value;
     version->extra = put->extra.size > 0 ? put->extra : old->extra;
     *to = old->attributes;
-    to->mode = (to->mode & (uint32_t)S_IFMT) | (from->mode & (uint32_t)ALLPERMS);
+    to->mode = (to->mode & (uint32_t)S_IFMT) | (from->mode & (uint32_t)07777);
     to->uid = from->uid;
     to->gid = from->gid;
     to->atime_ns = from->atime_ns;
