@@ -332,8 +332,7 @@ static void root_on_untouched(void *arg, int error)
 static void deliver(void *arg)
 {
     struct vfs_call *call = arg;
-    if (call->vfs
-            ->root_has_no_record) /* a put of its times would be refused, and leave a promise */
+    if (call->vfs->root_has_no_record) /* an update of its times would only read that again */
         dir_times_discard(call->vfs->fs, slice_of(NULL, 0), root_on_untouched, NULL);
     vfs_node_unref(call->path.at);
     vfs_node_unref(call->dir);

@@ -483,8 +483,8 @@ static void removed_directory_gets_no_put_of_its_times(void **state)
     cluster_sent(METHOD_FORWARD);
     must(mounted_rmdir(mounted, "/tree"));
     cluster_run_ms(1000);
-    /* The seal, the tombstone, and the times of the parent. */
-    assert_int_equal(cluster_sent(METHOD_FORWARD), 3);
+    /* The seal and the tombstone. The root has no record for its times. */
+    assert_int_equal(cluster_sent(METHOD_FORWARD), 2);
     mounted_free(mounted);
     cluster_stop();
 }

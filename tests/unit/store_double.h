@@ -192,6 +192,8 @@ static enum toystore_status double_put(const struct toystore_request *request,
             return TOYSTORE_NOT_FOUND;
         if (old->attributes.mtime_ns < request->attributes.mtime_ns)
             old->attributes.mtime_ns = request->attributes.mtime_ns;
+        if (old->attributes.ctime_ns < request->attributes.ctime_ns)
+            old->attributes.ctime_ns = request->attributes.ctime_ns;
         old->op.sequence = ++store.ops;
         return TOYSTORE_OK;
     }

@@ -355,7 +355,6 @@ static void a_directory_is_remembered_until_all_its_touches_are_answered(void **
     int64_t touched_ns = dir_times_effective(a, slice_str("d"), 0);
     assert_true(touched_ns > 0);
     let_one_go();
-    let_one_go(); /* of the root */
     pump();
     assert_int_equal(dir_times_effective(a, slice_str("d"), 0), touched_ns);
     let_all_go();

@@ -2,8 +2,13 @@
  * 0.5 s. The put only raises the times, so concurrent updates merge. A time far in the future is
  * set back to the present with a conditional put.
  *
+ * The times must change after each change of the names, because NFS clients keep a listing until
+ * then. The local clock cannot ensure that: another machine may have stored a later time. An update
+ * therefore reads the record first, and puts a time after the record's.
+ *
  * Directories are identified by the key prefix of their entries, which a rename does not change. */
 #include "fs/core/entries/dir_prefix.h"
+#include "fs/core/inodes/compat.h"
 #include "fs/core/inodes/inode_state.h"
 
 #include <stdlib.h>
@@ -14,13 +19,22 @@
 struct times_update {
     struct fs *fs;
     struct blob *key;
-    int64_t at_ns; /* 0: no update is pending */
-    bool lowers;   /* the stored time is far ahead of `at_ns` */
+    int64_t at_ns;     /* the times that this mount shows, and will put; 0: no update is pending */
+    int64_t stored_ns; /* the record's mtime, unless another mount has changed it */
     uint64_t timer;
-    bool may_search;    /* may search once for a renamed directory */
     bool durable;       /* an fsync waits for the put */
-    unsigned in_flight; /* puts in flight; one can outlast the batching delay */
+    unsigned in_flight; /* of struct times_put; one can outlast the batching delay */
     struct waitq waiters;
+};
+
+/* One read of a directory's record, and the put that follows it. The inode may be freed meanwhile.
+ */
+struct times_put {
+    struct times_update *update;
+    struct blob *key;        /* of the record */
+    struct toystore_op file; /* the directory's id; none: any directory at `key` */
+    int64_t at_ns;           /* the times that were sent */
+    bool has_searched;       /* for the directory's new name */
 };
 
 static struct times_update *update_get_or_create(struct fs *fs, struct slice directory)
@@ -29,7 +43,7 @@ static struct times_update *update_get_or_create(struct fs *fs, struct slice dir
     if (update)
         return update;
     update = base_alloc(sizeof *update);
-    *update = (struct times_update){.fs = fs, .key = blob_copy(directory)};
+    *update = (struct times_update){.fs = fs, .key = blob_copy(directory), .stored_ns = INT64_MIN};
     map_put(&fs->inodes->touched, directory, update);
     return update;
 }
@@ -50,130 +64,201 @@ static void free_if_idle(struct times_update *update)
     update_free(update);
 }
 
-static int64_t updated_time(const struct times_update *update, int64_t known_ns)
+static bool is_future(struct fs *fs, int64_t time_ns)
 {
-    bool future = update->lowers && known_ns - update->at_ns > FUTURE_NS;
-    return update->at_ns && (future || update->at_ns > known_ns) ? update->at_ns : known_ns;
+    return time_ns > fs_wall_ns(fs) + FUTURE_NS;
+}
+
+/* Returns `at_ns`, or the first time after `other_ns` if that is later and not far in the future.
+ */
+static int64_t time_after(struct fs *fs, int64_t at_ns, int64_t other_ns)
+{
+    return other_ns < at_ns || is_future(fs, other_ns) ? at_ns : other_ns + 1;
+}
+
+static int64_t time_after_record(struct fs *fs, int64_t at_ns,
+                                 const struct toystore_attributes *record)
+{
+    return time_after(fs, time_after(fs, at_ns, record->mtime_ns), record->ctime_ns);
+}
+
+/* Returns what a put of `at_ns` makes of a stored time. */
+static int64_t updated_time(struct fs *fs, int64_t at_ns, int64_t known_ns)
+{
+    return at_ns > known_ns || is_future(fs, known_ns) ? at_ns : known_ns;
 }
 
 int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns)
 {
     const struct times_update *update = map_get(&fs->inodes->touched, directory);
-    return update ? updated_time(update, known_ns) : known_ns;
+    if (update == NULL || update->at_ns == 0)
+        return known_ns;
+    bool is_pending = update->timer || update->in_flight;
+    return is_pending || update->at_ns > known_ns ? updated_time(fs, update->at_ns, known_ns)
+                                                  : known_ns;
 }
 
-static struct slice record_key(const struct times_update *update)
+/* Wakes the waiters after the last put. Errors are ignored: a removed directory needs no times, and
+ * after a lost quorum the next change updates them. */
+static void put_end(struct times_put *put)
 {
-    const struct inode *inode = directory_at(update->fs, blob_slice(update->key));
-    return inode ? inode_key(inode) : blob_slice(update->key);
-}
-
-static void put_raised_times(struct times_update *update);
-static void update_on_put(void *arg, const struct toystore_result *result);
-
-static void update_on_revalidated(void *arg, int error, const struct seen *seen)
-{
-    struct times_update *update = arg;
-    (void)seen;
-    update->may_search = false;
-    if (error == 0)
-        put_raised_times(update);
-    else
-        update_on_put(update, NULL);
-}
-
-/* Handles the result of a put of the times, and wakes the waiters after the last put. If the
- * directory may have been renamed, first finds it and puts again. Other errors are ignored: a
- * removed directory needs no times, and after a lost quorum the next change updates them. */
-static void update_on_put(void *arg, const struct toystore_result *result)
-{
-    struct times_update *update = arg;
-    struct inode *inode = directory_at(update->fs, blob_slice(update->key));
-    bool elsewhere =
-        result && result->status == TOYSTORE_NOT_FOUND && dir_renames_supported(update->fs);
-    if (elsewhere && update->may_search && inode && inode != update->fs->root) {
-        inode_revalidate_attr(inode, 0, update_on_revalidated,
-                              update); /* another mount has renamed it */
-        return;
-    }
-    if (inode && result && result->status == TOYSTORE_OK) {
-        /* The cached attributes may be served again after the update has been freed. */
-        struct toystore_attributes *cached = &inode->seen.attributes;
-        cached->mtime_ns = updated_time(update, cached->mtime_ns);
-        cached->ctime_ns = updated_time(update, cached->ctime_ns);
-    }
+    struct times_update *update = put->update;
+    blob_unref(&put->key);
+    free(put);
     if (--update->in_flight > 0)
         return;
-    update->lowers = update->durable = false;
+    update->durable = false;
     struct waitq woken = {0};
     waitq_move(&woken, &update->waiters);
     free_if_idle(update);
     waitq_wake(&woken, 0);
 }
 
-static void lower_times_on_read(void *arg, int error, const struct seen *seen)
+static void put_read_record(struct times_put *put);
+
+static void put_on_revalidated(void *arg, int error, const struct seen *seen)
 {
-    struct times_update *update = arg;
-    if (error < 0) {
-        update_on_put(update, NULL);
+    (void)seen;
+    if (error == 0)
+        put_read_record(arg);
+    else
+        put_end(arg);
+}
+
+/* The directory is not at its key. If it may have been renamed, finds it and begins again. */
+static void put_search(struct times_put *put)
+{
+    struct inode *inode = directory_at(put->update->fs, blob_slice(put->update->key));
+    if (inode == NULL || op_none(&put->file) || put->has_searched) {
+        put_end(put);
         return;
     }
+    put->has_searched = true;
+    inode_revalidate_attr(inode, 0, put_on_revalidated, put);
+}
+
+static void put_on_result(void *arg, const struct toystore_result *result)
+{
+    struct times_put *put = arg;
+    struct fs *fs = put->update->fs;
+    struct inode *inode = directory_at(fs, blob_slice(put->update->key));
+    if (result->status == TOYSTORE_NOT_FOUND) {
+        put_search(put);
+        return;
+    }
+    if (inode && result->status == TOYSTORE_OK) {
+        /* The cached attributes may be served again after the update has been freed. */
+        struct toystore_attributes *cached = &inode->seen.attributes;
+        cached->mtime_ns = updated_time(fs, put->at_ns, cached->mtime_ns);
+        cached->ctime_ns = updated_time(fs, put->at_ns, cached->ctime_ns);
+    }
+    put_end(put);
+}
+
+/* Once directories can be renamed the put is exclusive, because a sloppy put could bring an old
+ * name back. */
+static void put_send(struct times_put *put, struct toystore_request *request)
+{
+    request->exclusive = dir_renames_supported(put->update->fs);
+    request->durable = put->update->durable;
+    fs_submit(put->update->fs, request, put_on_result, put);
+}
+
+static void put_lowered_times(struct times_put *put, const struct seen *seen)
+{
+    struct fs *fs = put->update->fs;
     struct match match;
     match_of(&match, &seen->op, seen->equal);
-    struct toystore_request request = put_over(record_key(update), seen->kind, &match);
-    request.exclusive = dir_renames_supported(update->fs);
-    request.durable = update->durable;
+    struct toystore_request request = put_over(blob_slice(put->key), seen->kind, &match);
     request.attributes = seen->attributes;
     request.extra = bytes_of(blob_slice(seen->extra));
     request.attributes.flags = dir_prefix_strip_flags(seen->attributes.flags);
-    request.attributes.mtime_ns = updated_time(update, seen->attributes.mtime_ns);
-    request.attributes.ctime_ns = updated_time(update, seen->attributes.ctime_ns);
-    fs_submit(update->fs, &request, update_on_put, update);
+    request.attributes.mtime_ns = updated_time(fs, put->at_ns, seen->attributes.mtime_ns);
+    request.attributes.ctime_ns = updated_time(fs, put->at_ns, seen->attributes.ctime_ns);
+    put_send(put, &request);
 }
 
-/* Sends a put that raises the directory's mtime and ctime to `at_ns`. Once directories can be
- * renamed the put is exclusive, because a sloppy put could bring an old name back. */
-static void put_raised_times(struct times_update *update)
+static void put_raised_times(struct times_put *put)
 {
-    struct fs *fs = update->fs;
-    const struct inode *inode = directory_at(fs, blob_slice(update->key));
     struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = bytes_of(record_key(update)),
+                                       .key = bytes_of(blob_slice(put->key)),
                                        .change = TOYSTORE_TOUCH,
-                                       .exclusive = dir_renames_supported(fs),
-                                       .durable = update->durable,
                                        .kind = TOYSTORE_DIRECTORY};
-    if (dir_renames_supported(fs) && inode && inode != fs->root)
-        request.attributes.file = inode->seen.file;
+    request.attributes.file = put->file;
     request.attributes.atime_ns = INT64_MIN; /* leaves atime unchanged */
-    request.attributes.mtime_ns = request.attributes.ctime_ns = update->at_ns;
-    fs_submit(fs, &request, update_on_put, update);
+    request.attributes.mtime_ns = request.attributes.ctime_ns = put->at_ns;
+    put_send(put, &request);
+}
+
+static void put_on_record(void *arg, int error, const struct seen *seen)
+{
+    struct times_put *put = arg;
+    struct times_update *update = put->update;
+    struct fs *fs = update->fs;
+    if (update->at_ns == 0 || (error < 0 && error != -ENOENT)) {
+        put_end(put);
+        return;
+    }
+    if (error == -ENOENT || seen->kind != TOYSTORE_DIRECTORY ||
+        (!op_none(&put->file) && !op_equal(&put->file, &seen->file))) {
+        put_search(put);
+        return;
+    }
+    /* Another mount has stored times. They are later than this update's, or this mount has hidden
+     * them behind the update's. Both cases need a time that no mount has shown yet. */
+    const struct toystore_attributes *stored = &seen->attributes;
+    if (stored->mtime_ns != update->stored_ns)
+        update->at_ns = time_after_record(fs, update->at_ns + 1, stored);
+    put->at_ns = update->stored_ns = update->at_ns;
+    if (is_future(fs, stored->mtime_ns) || is_future(fs, stored->ctime_ns))
+        put_lowered_times(put, seen);
+    else
+        put_raised_times(put);
+}
+
+static void put_read_record(struct times_put *put)
+{
+    struct fs *fs = put->update->fs;
+    struct slice directory = blob_slice(put->update->key);
+    const struct inode *inode = directory_at(fs, directory);
+    blob_unref(&put->key);
+    put->key = blob_copy(inode ? inode_key(inode) : directory);
+    if (dir_renames_supported(fs) && inode && inode != fs->root)
+        put->file = inode->seen.file;
+    dentry_read(fs, blob_slice(put->key), put_on_record, put);
 }
 
 static void update_on_timer(void *arg)
 {
-    struct times_update *update = arg;
-    update->timer = 0;
-    update->in_flight++;
-    update->may_search = true;
-    if (update->lowers)
-        dentry_read(update->fs, record_key(update), lower_times_on_read, update);
-    else
-        put_raised_times(update);
+    struct times_put put = {.update = arg};
+    put.update->timer = 0;
+    put.update->in_flight++;
+    put_read_record(base_copy(&put, sizeof put));
 }
 
-void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns)
+void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
+                      const struct toystore_attributes *known)
 {
     struct times_update *update = update_get_or_create(fs, directory);
-    update->lowers = update->lowers || known_ns - at_ns > FUTURE_NS;
-    /* After a machine with a faster clock, the times must still change: NFS clients keep a listing
-     * until they do. */
-    if (known_ns > fs_wall_ns(fs) && !update->lowers)
-        at_ns = (known_ns > update->at_ns ? known_ns : update->at_ns) + 1;
-    if (at_ns > update->at_ns)
-        update->at_ns = at_ns;
+    if (known != NULL) {
+        at_ns = time_after_record(fs, at_ns, known);
+        if (known->mtime_ns > update->stored_ns)
+            update->stored_ns = known->mtime_ns;
+    }
+    at_ns = time_after(fs, at_ns, update->stored_ns);
+    if (update->at_ns > fs_wall_ns(fs)) /* it follows a faster clock */
+        at_ns = time_after(fs, at_ns, update->at_ns);
+    update->at_ns = updated_time(fs, at_ns, update->at_ns);
     if (update->timer == 0)
         update->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, update_on_timer, update);
+}
+
+void dir_times_on_listing(struct inode *directory, uint32_t thread)
+{
+    struct fs *fs = directory->fs;
+    if (directory == fs->root && op_none(&directory->seen.op) && !fs->config.past &&
+        compat_is_nfs_server(fs, thread))
+        dir_times_update(fs, inode_prefix(directory), fs_wall_ns(fs), &directory->seen.attributes);
 }
 
 /* Calls `done` when no put of the times is in flight, possibly synchronously. */
@@ -195,7 +280,7 @@ void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void 
     struct times_update *update = map_get(&fs->inodes->touched, directory);
     if (update) {
         update->at_ns = 0;
-        update->lowers = false;
+        update->stored_ns = INT64_MIN;
         fs_cancel_timer(fs, &update->timer);
     }
     wait_for_puts(update, done, arg);

@@ -446,8 +446,12 @@ unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller calle
 
 /* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
 /* Schedules an update of the directory's times, because an entry was created or removed at `at_ns`.
- * `known_ns` is the directory's present time; 0 if unknown. */
-void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns, int64_t known_ns);
+ * `known` has the directory's cached attributes, or is NULL. */
+void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
+                      const struct toystore_attributes *known);
+/* Call when `thread` opens `directory`. A root without a record has no times that other mounts
+ * could change, so each listing by an NFS server advances them, and the clients list it again. */
+void dir_times_on_listing(struct inode *directory, uint32_t thread);
 /* Returns the stored time `known_ns`, adjusted for a pending local update. */
 int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns);
 /* Discards the pending update, because a program sets the times explicitly. Calls `done` when no

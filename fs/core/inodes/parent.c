@@ -26,7 +26,7 @@ void parent_changed(struct fs *fs, struct slice key, int64_t at_ns)
     struct slice directory = key_parent_of(key);
     const struct inode *inode = directory_at(fs, directory);
     if (inode == NULL || at_ns > inode->times_set_ns)
-        dir_times_update(fs, directory, at_ns, inode ? inode->seen.attributes.mtime_ns : 0);
+        dir_times_update(fs, directory, at_ns, inode ? &inode->seen.attributes : NULL);
     unsynced_note(fs, key);
 }
 

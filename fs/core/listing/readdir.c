@@ -283,6 +283,7 @@ static void opendir_answer(struct fs *fs, struct inode *inode, struct fs_caller 
     handle->dir = base_alloc(sizeof *handle->dir);
     *handle->dir = (struct dir){.handle = handle->id, .inode = inode, .pid = caller.pid};
     list_push_back(&fs->dirs, &handle->dir->link);
+    dir_times_on_listing(inode, caller.pid);
     struct fs_answer answer = {.handle = handle->id};
     done(arg, &answer);
 }

@@ -508,7 +508,7 @@ void fs_create(struct fs *fs, uint64_t parent_id, const char *name, mode_t mode,
     /* Whatever another mount makes there at this moment is truncated, too. */
     if (flags & O_TRUNC)
         content_truncate(opening->content, 0, false);
-    dir_times_update(fs, inode_prefix(parent), fs_wall_ns(fs), parent->seen.attributes.mtime_ns);
+    dir_times_update(fs, inode_prefix(parent), fs_wall_ns(fs), &parent->seen.attributes);
     content_publish_later(opening->content, CREATE_DELAY_MS);
     answer_open(opening);
 }

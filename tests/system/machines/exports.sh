@@ -16,11 +16,19 @@ restart_ganesha() {
     must $server "$(recipe sm-notify)"
 }
 
+# The store's root has no record, and so no times that another mount could change.
+check_root() {
+    must $client 'ls /mnt/files && ls /mnt/files'
+    mkdir "$native/$label"
+    on $client 'ls /mnt/files' </dev/null | grep -qx "$label" || fail "$label: a new name in the root is not listed"
+}
+
 check_nfs() { # SERVER VERSION RESTART
     label=$1-nfs$2 exported=/mnt/files/files
     mount_export "mount -t nfs" "s/vers=4/vers=$2/"
     check_snapshot /mnt/files/.toystore/at/before/files
     check_snapshot_list /mnt/files/.toystore/at
+    check_root
     check_calls
     check truncation "sh -ec 'echo old >\$here/f; [ -s \$there/f ]; exec 3>\$here/f; [ ! -s \$there/f ]'"
     check_restart "$3"

@@ -143,7 +143,10 @@ restart_server() {
 
 check_calls() {
     check coherence "python3 /test/exports_coherence.py ${label#*-} \$here \$there 4"
+    # The client's toystore mount changes a directory whose times come from faster clocks.
+    must $client "date --set '-20 seconds'"
     check names "$client_check names \$here \$there"
+    must $client "date --set @$EPOCHREALTIME"
     check locks "$client_check locks \$here \$there"
     check git "sh -ec 'git clone --quiet --template= $exported/repository \$here
         git -C \$here diff --exit-code HEAD

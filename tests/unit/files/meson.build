@@ -1,5 +1,5 @@
-foreach name : ['attribute_changes', 'classes', 'compaction', 'disk_image', 'file_prefetch', 'initial_attributes',
-                'nfs_server', 'open_files', 'rename_intent']
+foreach name : ['attribute_changes', 'classes', 'compaction', 'dir_times', 'disk_image', 'file_prefetch',
+                'initial_attributes', 'nfs_server', 'open_files', 'rename_intent']
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: [include, '..'],
                         link_with: [fs_lib, rules_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 120)
 endforeach

@@ -1,0 +1,194 @@
+/* A directory's ctime changes after each change of its names, whatever the mounts' clocks say. An
+ * NFS client keeps a listing until then. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "fs/core/inodes/inode.h"
+#include "fs_calls.h"
+
+#define SECOND_NS 1000000000LL
+
+static struct fs *exported, *other;
+static int64_t ahead_ns; /* of the clock of `exported` */
+static const char *program;
+
+static int64_t exported_wall_ns(void *arg)
+{
+    return double_wall_ns(arg) + ahead_ns;
+}
+
+static uint64_t program_of(uint32_t thread)
+{
+    (void)thread;
+    return fs_program_hash(slice_str(program));
+}
+
+static uint64_t make_directory(struct fs *fs, uint64_t parent, const char *name)
+{
+    fs_mkdir(fs, parent, name, 0755, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    return last.answer.node;
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    store_open();
+    struct fs_config config = {.face = double_face, .exports = true, .program_of = program_of};
+    config.face.wall_ns = exported_wall_ns;
+    ahead_ns = 0;
+    program = "nfsd";
+    exported = fs_new(&config);
+    other = mount_new();
+    make_directory(other, FS_ROOT, "d");
+    pass_ms(1000);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    return end_both(exported, other);
+}
+
+static int64_t exported_ctime_ns(uint64_t node)
+{
+    fs_getattr(exported, node, 0, keep, NULL);
+    assert_int_equal(ended(), 0);
+    return last.answer.attr.st_ctim.tv_sec * SECOND_NS + last.answer.attr.st_ctim.tv_nsec;
+}
+
+static void set_mode(struct fs *fs, uint64_t node)
+{
+    fs_setattr(fs, node, 0, &(struct stat){.st_mode = 0750}, FS_SET_MODE, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+}
+
+static void list(uint64_t node)
+{
+    fs_opendir(exported, node, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    fs_releasedir(exported, last.answer.handle);
+    pump();
+}
+
+/* `directory` is the node of "d" in the mount `other`. */
+static void expect_change_by_other(uint64_t directory)
+{
+    uint64_t node = lookup(exported, "d");
+    int64_t listed_ns = exported_ctime_ns(node);
+    make_directory(other, directory, "new");
+    pass_ms(1000);
+    assert_int_not_equal(exported_ctime_ns(node), listed_ns);
+}
+
+static void after_a_chmod_with_a_faster_clock(void **state)
+{
+    (void)state;
+    ahead_ns = 10 * SECOND_NS;
+    set_mode(exported, lookup(exported, "d"));
+    pass_ms(1000);
+    expect_change_by_other(lookup(other, "d"));
+}
+
+static void after_a_change_that_the_mount_has_not_seen(void **state)
+{
+    (void)state;
+    ahead_ns = 10 * SECOND_NS;
+    uint64_t directory = lookup(other, "d");
+    make_directory(exported, lookup(exported, "d"), "first");
+    pass_ms(1000);
+    expect_change_by_other(directory);
+}
+
+static void after_an_unseen_change_with_a_wrong_clock(void **state)
+{
+    (void)state;
+    ahead_ns = 3600 * SECOND_NS;
+    uint64_t directory = lookup(other, "d");
+    make_directory(exported, lookup(exported, "d"), "first");
+    pass_ms(1000);
+    expect_change_by_other(directory);
+}
+
+/* The other mount stores its times first, and they are below those that `exported` shows. */
+static void behind_an_update_that_is_pending(void **state)
+{
+    (void)state;
+    ahead_ns = 10 * SECOND_NS;
+    uint64_t directory = lookup(other, "d");
+    make_directory(other, directory, "first");
+    pass_ms(100);
+    make_directory(exported, lookup(exported, "d"), "second");
+    expect_change_by_other(directory);
+}
+
+/* The update for an earlier name stores the time of a create that is not published yet. */
+static void after_a_late_publication(void **state)
+{
+    (void)state;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    make_directory(other, directory, "first");
+    pass_ms(TOUCH_DELAY_MS - 10);
+    fs_create(other, directory, "empty", 0644, O_WRONLY, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t handle = last.answer.handle;
+    pass_ms(20);
+    int64_t listed_ns = exported_ctime_ns(node);
+    fs_lookup(exported, node, "empty", user, keep, NULL);
+    assert_int_equal(ended(), -ENOENT);
+    pass_ms(1000);
+    assert_int_not_equal(exported_ctime_ns(node), listed_ns);
+    release(other, handle);
+}
+
+static void in_a_root_without_a_record(void **state)
+{
+    (void)state;
+    int64_t listed_ns = exported_ctime_ns(FS_ROOT);
+    list(FS_ROOT);
+    make_directory(other, FS_ROOT, "new");
+    pass_ms(1000);
+    assert_int_not_equal(exported_ctime_ns(FS_ROOT), listed_ns);
+}
+
+/* tar fails if the ctime of a directory changes while it reads that directory. */
+static void not_without_a_change(void **state)
+{
+    (void)state;
+    uint64_t node = lookup(exported, "d");
+    make_directory(exported, node, "first");
+    pass_ms(100);
+    set_mode(exported, node);
+    int64_t shown_ns = exported_ctime_ns(node), root_ns = exported_ctime_ns(FS_ROOT);
+    list(node);
+    program = "tar";
+    list(FS_ROOT);
+    pass_ms(1000);
+    assert_int_equal(exported_ctime_ns(node), shown_ns);
+    assert_int_equal(exported_ctime_ns(FS_ROOT), root_ns);
+
+    set_mode(exported, FS_ROOT);
+    root_ns = exported_ctime_ns(FS_ROOT);
+    pass_ms(1000);
+    program = "nfsd";
+    list(FS_ROOT);
+    assert_int_equal(exported_ctime_ns(FS_ROOT), root_ns);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(after_a_chmod_with_a_faster_clock),
+                                       TEST(after_a_change_that_the_mount_has_not_seen),
+                                       TEST(after_an_unseen_change_with_a_wrong_clock),
+                                       TEST(behind_an_update_that_is_pending),
+                                       TEST(after_a_late_publication),
+                                       TEST(in_a_root_without_a_record),
+                                       TEST(not_without_a_change)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
