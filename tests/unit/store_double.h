@@ -194,11 +194,12 @@ static enum toystore_status double_put(const struct toystore_request *request,
             old->attributes.mtime_ns = request->attributes.mtime_ns;
         if (old->attributes.ctime_ns < request->attributes.ctime_ns)
             old->attributes.ctime_ns = request->attributes.ctime_ns;
+        old->op.session[0] = store.session;
         old->op.sequence = ++store.ops;
         return TOYSTORE_OK;
     }
     struct double_version *version = base_alloc(sizeof *version);
-    version->op.session[0] = 9;
+    version->op.session[0] = store.session;
     version->op.sequence = ++store.ops;
     version->kind = request->change == TOYSTORE_DELETE ? TOYSTORE_TOMBSTONE : request->kind;
     version->attributes = request->attributes;

@@ -69,8 +69,7 @@ static bool is_future(struct fs *fs, int64_t time_ns)
     return time_ns > fs_wall_ns(fs) + FUTURE_NS;
 }
 
-/* Returns `at_ns`, or the first time after `other_ns` if that is later and not far in the future.
- */
+/* Returns `at_ns`, raised to just after `other_ns` unless that is far in the future. */
 static int64_t time_after(struct fs *fs, int64_t at_ns, int64_t other_ns)
 {
     return other_ns < at_ns || is_future(fs, other_ns) ? at_ns : other_ns + 1;
@@ -190,6 +189,18 @@ static void put_raised_times(struct times_put *put)
     put_send(put, &request);
 }
 
+/* Returns true if another mount has stored times that are later than the update's, or that this
+ * mount has hidden behind the update's. This mount's own chmod has changed the ctime already. */
+static bool needs_new_time(const struct times_update *update, const struct seen *seen)
+{
+    if (seen->attributes.mtime_ns != update->stored_ns)
+        return true;
+    if (seen->attributes.ctime_ns < update->at_ns)
+        return false;
+    struct toystore_op session = fs_session(update->fs);
+    return !session_equal(&seen->op, &session);
+}
+
 static void put_on_record(void *arg, int error, const struct seen *seen)
 {
     struct times_put *put = arg;
@@ -204,10 +215,8 @@ static void put_on_record(void *arg, int error, const struct seen *seen)
         put_search(put);
         return;
     }
-    /* Another mount has stored times. They are later than this update's, or this mount has hidden
-     * them behind the update's. Both cases need a time that no mount has shown yet. */
     const struct toystore_attributes *stored = &seen->attributes;
-    if (stored->mtime_ns != update->stored_ns)
+    if (needs_new_time(update, seen))
         update->at_ns = time_after_record(fs, update->at_ns + 1, stored);
     put->at_ns = update->stored_ns = update->at_ns;
     if (is_future(fs, stored->mtime_ns) || is_future(fs, stored->ctime_ns))

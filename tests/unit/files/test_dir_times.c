@@ -12,12 +12,14 @@
 #define SECOND_NS 1000000000LL
 
 static struct fs *exported, *other;
+static uint8_t exported_session = 1, other_session = 2;
 static int64_t ahead_ns; /* of the clock of `exported` */
 static const char *program;
 
-static int64_t exported_wall_ns(void *arg)
+static int64_t wall_ns(void *session)
 {
-    return double_wall_ns(arg) + ahead_ns;
+    return 1800000000 * SECOND_NS + double_wall_ns(NULL) +
+           (session == &exported_session ? ahead_ns : 0);
 }
 
 static uint64_t program_of(uint32_t thread)
@@ -33,16 +35,23 @@ static uint64_t make_directory(struct fs *fs, uint64_t parent, const char *name)
     return last.answer.node;
 }
 
+static struct fs *mount_with(uint8_t *session)
+{
+    struct fs_config config = {.face = face_of_its_own(session),
+                               .exports = session == &exported_session,
+                               .program_of = program_of};
+    config.face.wall_ns = wall_ns;
+    return fs_new(&config);
+}
+
 static int begin(void **state)
 {
     (void)state;
     store_open();
-    struct fs_config config = {.face = double_face, .exports = true, .program_of = program_of};
-    config.face.wall_ns = exported_wall_ns;
     ahead_ns = 0;
     program = "nfsd";
-    exported = fs_new(&config);
-    other = mount_new();
+    exported = mount_with(&exported_session);
+    other = mount_with(&other_session);
     make_directory(other, FS_ROOT, "d");
     pass_ms(1000);
     return 0;
@@ -179,6 +188,62 @@ static void not_without_a_change(void **state)
     assert_int_equal(exported_ctime_ns(FS_ROOT), root_ns);
 }
 
+/* Returns how many names of the first `count` random steps `exported` finds. */
+static unsigned count_names(uint64_t node, unsigned count)
+{
+    unsigned found = 0;
+    for (unsigned step = 0; step < count; step++) {
+        fs_lookup(exported, node, (char[]){(char)('a' + step), 0}, user, keep, NULL);
+        found += ended() == 0;
+    }
+    return found;
+}
+
+static void change_at_random(struct prng *prng, struct fs *fs, uint64_t directory, unsigned step)
+{
+    const char name[] = {(char)('a' + step), 0};
+    if (prng_chance(prng, 1, 4)) {
+        set_mode(fs, directory);
+    } else if (prng_chance(prng, 1, 2)) {
+        make_directory(fs, directory, name);
+    } else {
+        fs_create(fs, directory, name, 0644, O_WRONLY, user, keep, NULL);
+        assert_int_equal(ended(), 0);
+        release(fs, last.answer.handle);
+    }
+}
+
+/* Both mounts change a directory, and a client lists it after each step. In the end, the ctime must
+ * differ from that of every listing which lacks a name. */
+static void in_random_sequences(void **state)
+{
+    (void)state;
+    enum { SEEDS = 2000, STEPS = 6 };
+    static const int64_t offsets_ms[] = {0, 30, -30, 400, -400, 20000, -20000, 3600000, -3600000};
+    for (unsigned seed = 1; seed <= SEEDS; seed++) {
+        struct prng prng;
+        prng_seed(&prng, seed);
+        ahead_ns = offsets_ms[seed % (sizeof offsets_ms / sizeof offsets_ms[0])] * 1000000;
+        uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+        int64_t listed_ns[STEPS];
+        unsigned listed[STEPS];
+        for (unsigned step = 0; step < STEPS; step++) {
+            bool is_local = prng_chance(&prng, 1, 2);
+            change_at_random(&prng, is_local ? exported : other, is_local ? node : directory, step);
+            pass_ms(1 + (unsigned)prng_below(&prng, 600));
+            listed_ns[step] = exported_ctime_ns(node);
+            listed[step] = count_names(node, STEPS);
+        }
+        pass_ms(2000);
+        for (unsigned step = 0; step < STEPS; step++)
+            if (listed[step] != count_names(node, STEPS) &&
+                listed_ns[step] == exported_ctime_ns(node))
+                fail_msg("seed %u: the listing after step %u stays valid", seed, step);
+        end(NULL);
+        begin(NULL);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -189,6 +254,7 @@ int main(void)
                                        TEST(behind_an_update_that_is_pending),
                                        TEST(after_a_late_publication),
                                        TEST(in_a_root_without_a_record),
-                                       TEST(not_without_a_change)};
+                                       TEST(not_without_a_change),
+                                       TEST(in_random_sequences)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
