@@ -7,6 +7,7 @@ fs_names = [
   'core/content/file_id.c',
   'core/content/load.c',
   'core/content/log.c',
+  'core/content/new_files.c',
   'core/content/pack.c',
   'core/content/publish.c',
   'core/content/publish_anew.c',

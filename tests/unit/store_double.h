@@ -55,6 +55,7 @@ static struct {
     enum toystore_status put_fails; /* every put of a name ends so; OK: none does */
     enum toystore_status store_fails, get_fails, sync_fails;
     uint8_t session;              /* of all mounts */
+    bool notes_writers;           /* a version has the session of its put, not a foreign one */
     uint8_t ended;                /* of a mount that has ended; 0: none has */
     size_t puts_tied, retires_at; /* puts tied to their session; 0, or before which it is retired */
     size_t requests, fail_at;     /* the request of this number fails; 0: none */
@@ -194,12 +195,13 @@ static enum toystore_status double_put(const struct toystore_request *request,
             old->attributes.mtime_ns = request->attributes.mtime_ns;
         if (old->attributes.ctime_ns < request->attributes.ctime_ns)
             old->attributes.ctime_ns = request->attributes.ctime_ns;
-        old->op.session[0] = store.session;
+        if (store.notes_writers)
+            old->op.session[0] = store.session;
         old->op.sequence = ++store.ops;
         return TOYSTORE_OK;
     }
     struct double_version *version = base_alloc(sizeof *version);
-    version->op.session[0] = store.session;
+    version->op.session[0] = store.notes_writers ? store.session : 9;
     version->op.sequence = ++store.ops;
     version->kind = request->change == TOYSTORE_DELETE ? TOYSTORE_TOMBSTONE : request->kind;
     version->attributes = request->attributes;

@@ -368,6 +368,12 @@ void content_report_loss(struct content *content, int error);
  * still use that version's data. */
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
 
+/* ---- content/new_files.c: the unpublished new files in the directory with a key prefix ---- */
+/* Returns the wall time at which the oldest was created, or INT64_MAX if there is none. */
+int64_t new_files_oldest_ns(const struct fs *fs, struct slice prefix);
+/* Publishes them now. Calls `done` with 0 whatever the outcome, possibly before returning. */
+void new_files_publish(struct fs *fs, struct slice prefix, waitq_fn *done, void *arg);
+
 /* ---- content/publish_appends.c ---- */
 /* Publishes the appends that a read up to `end` may return. Calls `done` with 0, possibly before
  * returning, and within a second whatever the outcome. */

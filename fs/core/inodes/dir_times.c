@@ -1,10 +1,10 @@
-/* dir_times: batched updates of a directory's mtime and ctime, at most one put per directory every
- * 0.5 s. The put only raises the times, so concurrent updates merge. A time far in the future is
- * set back to the present with a conditional put.
+/* dir_times: batched updates of a directory's mtime and ctime, one put per directory every 0.5 s.
+ * The put only raises the times. A time far in the future is set back to the present.
  *
- * The times must change after each change of the names, because NFS clients keep a listing until
- * then. The local clock cannot ensure that: another machine may have stored a later time. An update
- * therefore reads the record first, and puts a time after the record's.
+ * The ctime must change after each change of the names has become visible, because NFS clients keep
+ * a listing until then. The local clock cannot ensure that: another machine may have stored a later
+ * time. An update therefore reads the record, and puts a later time on condition that the record is
+ * unchanged. That time stays before those of new files that are not published yet.
  *
  * Directories are identified by the key prefix of their entries, which a rename does not change. */
 #include "fs/core/entries/dir_prefix.h"
@@ -16,11 +16,15 @@
 /* More than the clocks of two machines may differ. */
 #define FUTURE_NS (60 * 1000000000ll)
 
+/* After so many conflicts, a put raises the times unconditionally. */
+enum { TIMES_CONFLICTS_MAX = 4 };
+
 struct times_update {
     struct fs *fs;
     struct blob *key;
     int64_t at_ns;     /* the times that this mount shows, and will put; 0: no update is pending */
     int64_t stored_ns; /* the record's mtime, unless another mount has changed it */
+    int64_t known_ctime_ns; /* the record's, as cached at the last change of a name */
     uint64_t timer;
     bool durable;       /* an fsync waits for the put */
     unsigned in_flight; /* of struct times_put; one can outlast the batching delay */
@@ -34,7 +38,9 @@ struct times_put {
     struct blob *key;        /* of the record */
     struct toystore_op file; /* the directory's id; none: any directory at `key` */
     int64_t at_ns;           /* the times that were sent */
-    bool has_searched;       /* for the directory's new name */
+    int64_t read_mtime_ns;   /* of the version that they replace */
+    unsigned conflicts;
+    bool has_searched; /* for the directory's new name */
 };
 
 static struct times_update *update_get_or_create(struct fs *fs, struct slice directory)
@@ -145,6 +151,11 @@ static void put_on_result(void *arg, const struct toystore_result *result)
         put_search(put);
         return;
     }
+    if (result->status == TOYSTORE_CONFLICT && put->conflicts++ < TIMES_CONFLICTS_MAX) {
+        put->update->stored_ns = put->read_mtime_ns;
+        put_read_record(put);
+        return;
+    }
     if (inode && result->status == TOYSTORE_OK) {
         /* The cached attributes may be served again after the update has been freed. */
         struct toystore_attributes *cached = &inode->seen.attributes;
@@ -154,48 +165,49 @@ static void put_on_result(void *arg, const struct toystore_result *result)
     put_end(put);
 }
 
-/* Once directories can be renamed the put is exclusive, because a sloppy put could bring an old
- * name back. */
-static void put_send(struct times_put *put, struct toystore_request *request)
-{
-    request->exclusive = dir_renames_supported(put->update->fs);
-    request->durable = put->update->durable;
-    fs_submit(put->update->fs, request, put_on_result, put);
-}
-
-static void put_lowered_times(struct times_put *put, const struct seen *seen)
+/* The put is exclusive, because a sloppy put could bring back the old name of a directory. */
+static void put_send(struct times_put *put, const struct seen *seen)
 {
     struct fs *fs = put->update->fs;
+    const struct toystore_attributes *stored = &seen->attributes;
     struct match match;
     match_of(&match, &seen->op, seen->equal);
     struct toystore_request request = put_over(blob_slice(put->key), seen->kind, &match);
-    request.attributes = seen->attributes;
-    request.extra = bytes_of(blob_slice(seen->extra));
-    request.attributes.flags = dir_prefix_strip_flags(seen->attributes.flags);
-    request.attributes.mtime_ns = updated_time(fs, put->at_ns, seen->attributes.mtime_ns);
-    request.attributes.ctime_ns = updated_time(fs, put->at_ns, seen->attributes.ctime_ns);
-    put_send(put, &request);
+    request.durable = put->update->durable;
+    if (is_future(fs, stored->mtime_ns) || is_future(fs, stored->ctime_ns)) {
+        request.attributes = *stored;
+        request.attributes.flags = dir_prefix_strip_flags(stored->flags);
+        request.extra = bytes_of(blob_slice(seen->extra));
+    } else {
+        request.change = TOYSTORE_TOUCH;
+        request.attributes.file = put->file;
+        request.attributes.atime_ns = INT64_MIN; /* leaves atime unchanged */
+        if (put->conflicts == TIMES_CONFLICTS_MAX) {
+            request.condition = TOYSTORE_ALWAYS;
+            request.match_count = 0;
+        }
+    }
+    request.attributes.mtime_ns = updated_time(fs, put->at_ns, stored->mtime_ns);
+    request.attributes.ctime_ns = updated_time(fs, put->at_ns, stored->ctime_ns);
+    fs_submit(fs, &request, put_on_result, put);
 }
 
-static void put_raised_times(struct times_put *put)
+static void update_on_timer(void *arg);
+
+static void update_schedule(struct times_update *update)
 {
-    struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = bytes_of(blob_slice(put->key)),
-                                       .change = TOYSTORE_TOUCH,
-                                       .kind = TOYSTORE_DIRECTORY};
-    request.attributes.file = put->file;
-    request.attributes.atime_ns = INT64_MIN; /* leaves atime unchanged */
-    request.attributes.mtime_ns = request.attributes.ctime_ns = put->at_ns;
-    put_send(put, &request);
+    const struct store_face *face = &update->fs->face;
+    if (update->timer == 0)
+        update->timer = face->after(face->arg, TOUCH_DELAY_MS, update_on_timer, update);
 }
 
-/* Returns true if another mount has stored times that are later than the update's, or that this
- * mount has hidden behind the update's. This mount's own chmod has changed the ctime already. */
+/* Returns true if another mount has changed the record since the update was scheduled. Its times
+ * are later than the update's, or this mount has hidden them behind the update's. */
 static bool needs_new_time(const struct times_update *update, const struct seen *seen)
 {
     if (seen->attributes.mtime_ns != update->stored_ns)
         return true;
-    if (seen->attributes.ctime_ns < update->at_ns)
+    if (seen->attributes.ctime_ns == update->known_ctime_ns)
         return false;
     struct toystore_op session = fs_session(update->fs);
     return !session_equal(&seen->op, &session);
@@ -218,11 +230,16 @@ static void put_on_record(void *arg, int error, const struct seen *seen)
     const struct toystore_attributes *stored = &seen->attributes;
     if (needs_new_time(update, seen))
         update->at_ns = time_after_record(fs, update->at_ns + 1, stored);
-    put->at_ns = update->stored_ns = update->at_ns;
-    if (is_future(fs, stored->mtime_ns) || is_future(fs, stored->ctime_ns))
-        put_lowered_times(put, seen);
-    else
-        put_raised_times(put);
+    put->at_ns = update->at_ns;
+    /* The time of an unpublished file is left to the next put, if an earlier time is new too. */
+    int64_t published_ns = new_files_oldest_ns(fs, blob_slice(update->key)) - 1;
+    if (published_ns < put->at_ns && time_after_record(fs, published_ns, stored) == published_ns) {
+        put->at_ns = published_ns;
+        update_schedule(update);
+    }
+    put->read_mtime_ns = stored->mtime_ns;
+    update->stored_ns = put->at_ns;
+    put_send(put, seen);
 }
 
 static void put_read_record(struct times_put *put)
@@ -249,17 +266,21 @@ void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
                       const struct toystore_attributes *known)
 {
     struct times_update *update = update_get_or_create(fs, directory);
-    if (known != NULL) {
+    update_schedule(update);
+    if (known != NULL)
         at_ns = time_after_record(fs, at_ns, known);
-        if (known->mtime_ns > update->stored_ns)
-            update->stored_ns = known->mtime_ns;
-    }
     at_ns = time_after(fs, at_ns, update->stored_ns);
     if (update->at_ns > fs_wall_ns(fs)) /* it follows a faster clock */
         at_ns = time_after(fs, at_ns, update->at_ns);
-    update->at_ns = updated_time(fs, at_ns, update->at_ns);
-    if (update->timer == 0)
-        update->timer = fs->face.after(fs->face.arg, TOUCH_DELAY_MS, update_on_timer, update);
+    /* The publication of a file whose time is shown already accounts for no other change. */
+    if (at_ns <= update->at_ns && !is_future(fs, update->at_ns))
+        return;
+    update->at_ns = at_ns;
+    if (known == NULL)
+        return;
+    update->known_ctime_ns = known->ctime_ns;
+    if (known->mtime_ns > update->stored_ns)
+        update->stored_ns = known->mtime_ns;
 }
 
 void dir_times_on_listing(struct inode *directory, uint32_t thread)

@@ -21,7 +21,6 @@ struct listing {
     uint64_t handle, offset, asked_ns;
     unsigned plus; /* entries that are wanted with attributes */
     bool few;      /* TOLD_MAX of them are answered; it comes again for more */
-    size_t pending;
     unsigned renames; /* that were waited for */
     fs_entry_fn *entry;
     fs_done_fn *done;
@@ -242,34 +241,6 @@ static void list_more(struct listing *listing)
     fs_submit(fs, &request, readdir_listed, listing);
 }
 
-/* ---- names that were made here and have not left yet come first ---- */
-
-static void child_published(void *arg, int error)
-{
-    struct listing *listing = arg;
-    (void)error; /* who made it hears of it */
-    if (--listing->pending == 0)
-        readdir_settled(listing, 0);
-}
-
-static void publish_children(struct listing *listing, struct slice directory)
-{
-    struct fs *fs = listing->fs;
-    listing->pending = 1;
-    struct list *link = fs->contents->all.next;
-    while (link != &fs->contents->all) {
-        struct content *content = content_ref(container_of(link, struct content, link));
-        if (!content->base.born && content_dirty(content) &&
-            slice_equal(key_parent_of(content->key), directory)) {
-            listing->pending++;
-            content_publish(content, child_published, listing);
-        }
-        link = content->link.next;
-        content_unref(content);
-    }
-    child_published(listing, 0);
-}
-
 /* ---- the requests ---- */
 
 static void opendir_answer(struct fs *fs, struct inode *inode, struct fs_caller caller,
@@ -379,7 +350,7 @@ void fs_readdir(struct fs *fs, uint64_t id, uint64_t offset, unsigned plus, fs_e
     else if (dir_has(handle->dir, listing->offset))
         answer_entries(listing);
     else if (from_begin)
-        publish_children(listing, inode_prefix(handle->inode));
+        new_files_publish(fs, inode_prefix(handle->inode), readdir_settled, listing);
     else
         list_more(listing);
 }

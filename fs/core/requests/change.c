@@ -448,6 +448,20 @@ static void change_begin(void *arg, int error)
         inode_revalidate(inode, change_on_read, op);
 }
 
+static void change_begin_directory(void *arg, int error)
+{
+    struct change_op *op = arg;
+    bool sets_mtime = false;
+    for (size_t i = 0; i < op->count; i++)
+        sets_mtime |= op->changes[i].type == CHANGE_SET && (op->changes[i].set & SET_MTIME);
+    if (!sets_mtime) {
+        change_begin(op, error);
+        return;
+    }
+    op->inode->times_set_ns = fs_wall_ns(op->fs); /* earlier events must not change the times */
+    dir_times_discard(op->fs, inode_prefix(op->inode), change_begin, op);
+}
+
 unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller caller)
 {
     const struct fs_config *config = &inode->fs->config;
@@ -475,17 +489,14 @@ void inode_change(struct inode *inode, const struct change *changes, size_t coun
                              .done = done,
                              .arg = arg};
     assert(count <= CHANGES_MAX_EACH);
-    bool times = false;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++)
         op->changes[i] = changes[i];
-        times = times || (changes[i].type == CHANGE_SET && (changes[i].set & SET_MTIME));
-    }
     inode_hold(inode);
     if (inode->control || inode->seen.sibling) {
         change_end(op, inode->control ? -EPERM : -EROFS);
-    } else if (times && inode->seen.kind == TOYSTORE_DIRECTORY && !inode_is_unlinked(inode)) {
-        inode->times_set_ns = fs_wall_ns(fs); /* earlier events must not change the times */
-        dir_times_discard(fs, inode_prefix(inode), change_begin, op);
+    } else if (inode->seen.kind == TOYSTORE_DIRECTORY && !inode_is_unlinked(inode)) {
+        /* The new ctime must not be visible before the names that are older than it. */
+        new_files_publish(fs, inode_prefix(inode), change_begin_directory, op);
     } else {
         change_begin(op, 0);
     }

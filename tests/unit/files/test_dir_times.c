@@ -48,6 +48,7 @@ static int begin(void **state)
 {
     (void)state;
     store_open();
+    store.notes_writers = true;
     ahead_ns = 0;
     program = "nfsd";
     exported = mount_with(&exported_session);
@@ -154,6 +155,27 @@ static void after_a_late_publication(void **state)
     release(other, handle);
 }
 
+static bool is_read(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_STAT;
+}
+
+/* Both mounts read the record before either has put its times. */
+static void with_simultaneous_updates(void **state)
+{
+    (void)state;
+    ahead_ns = 10 * SECOND_NS;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    make_directory(exported, node, "first");
+    int64_t listed_ns = exported_ctime_ns(node);
+    make_directory(other, directory, "second");
+    store.holds = is_read;
+    pass_ms(TOUCH_DELAY_MS + 10);
+    let_all_go();
+    pass_ms(1000);
+    assert_int_not_equal(exported_ctime_ns(node), listed_ns);
+}
+
 static void in_a_root_without_a_record(void **state)
 {
     (void)state;
@@ -188,6 +210,26 @@ static void not_without_a_change(void **state)
     assert_int_equal(exported_ctime_ns(FS_ROOT), root_ns);
 }
 
+/* The mount that creates a file shows its time at once, and keeps it when the file is published. */
+static void not_for_a_publication(void **state)
+{
+    (void)state;
+    uint64_t node = lookup(exported, "d");
+    for (char name[] = "a"; name[0] <= 'b'; name[0]++) {
+        make_directory(exported, node, name);
+        pass_ms(TOUCH_DELAY_MS - 10);
+        fs_create(exported, node, (char[]){'f', name[0], 0}, 0644, O_WRONLY, user, keep, NULL);
+        assert_int_equal(ended(), 0);
+        uint64_t handle = last.answer.handle;
+        if (name[0] == 'b')
+            set_mode(exported, node);
+        int64_t shown_ns = exported_ctime_ns(node);
+        pass_ms(2000);
+        assert_int_equal(exported_ctime_ns(node), shown_ns);
+        release(exported, handle);
+    }
+}
+
 /* Returns how many names of the first `count` random steps `exported` finds. */
 static unsigned count_names(uint64_t node, unsigned count)
 {
@@ -199,18 +241,23 @@ static unsigned count_names(uint64_t node, unsigned count)
     return found;
 }
 
-static void change_at_random(struct prng *prng, struct fs *fs, uint64_t directory, unsigned step)
+/* Returns the handle of a new file, which stays unpublished for a while, or 0. */
+static uint64_t change_at_random(struct prng *prng, struct fs *fs, uint64_t directory,
+                                 unsigned step)
 {
     const char name[] = {(char)('a' + step), 0};
     if (prng_chance(prng, 1, 4)) {
-        set_mode(fs, directory);
+        unsigned set = prng_chance(prng, 1, 2) ? FS_SET_MODE : FS_SET_MTIME;
+        fs_setattr(fs, directory, 0, &(struct stat){.st_mode = 0750}, set, user, keep, NULL);
+        assert_int_equal(ended(), 0);
     } else if (prng_chance(prng, 1, 2)) {
         make_directory(fs, directory, name);
     } else {
         fs_create(fs, directory, name, 0644, O_WRONLY, user, keep, NULL);
         assert_int_equal(ended(), 0);
-        release(fs, last.answer.handle);
+        return last.answer.handle;
     }
+    return 0;
 }
 
 /* Both mounts change a directory, and a client lists it after each step. In the end, the ctime must
@@ -227,9 +274,11 @@ static void in_random_sequences(void **state)
         uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
         int64_t listed_ns[STEPS];
         unsigned listed[STEPS];
+        struct fs *writers[STEPS];
+        uint64_t handles[STEPS];
         for (unsigned step = 0; step < STEPS; step++) {
-            bool is_local = prng_chance(&prng, 1, 2);
-            change_at_random(&prng, is_local ? exported : other, is_local ? node : directory, step);
+            struct fs *fs = writers[step] = prng_chance(&prng, 1, 2) ? exported : other;
+            handles[step] = change_at_random(&prng, fs, fs == exported ? node : directory, step);
             pass_ms(1 + (unsigned)prng_below(&prng, 600));
             listed_ns[step] = exported_ctime_ns(node);
             listed[step] = count_names(node, STEPS);
@@ -239,6 +288,9 @@ static void in_random_sequences(void **state)
             if (listed[step] != count_names(node, STEPS) &&
                 listed_ns[step] == exported_ctime_ns(node))
                 fail_msg("seed %u: the listing after step %u stays valid", seed, step);
+        for (unsigned step = 0; step < STEPS; step++)
+            if (handles[step] != 0)
+                release(writers[step], handles[step]);
         end(NULL);
         begin(NULL);
     }
@@ -253,8 +305,10 @@ int main(void)
                                        TEST(after_an_unseen_change_with_a_wrong_clock),
                                        TEST(behind_an_update_that_is_pending),
                                        TEST(after_a_late_publication),
+                                       TEST(with_simultaneous_updates),
                                        TEST(in_a_root_without_a_record),
                                        TEST(not_without_a_change),
+                                       TEST(not_for_a_publication),
                                        TEST(in_random_sequences)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
