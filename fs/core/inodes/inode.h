@@ -123,14 +123,14 @@ struct inode {
     bool has_mutexes; /* an LMDB lock file, which processes use as shared memory */
 };
 
-/* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */
+/* A thread whose call has just failed with ESTALE. The kernel repeats the lookup only once. */
 struct open_retry {
     struct list link; /* in fs->inodes->retries */
     uint32_t thread;
     uint64_t until_ns;
-    uint64_t node;    /* result of the repeated lookup; 0: none yet */
-    uint64_t refused; /* the node of the failed open */
-    unsigned lookups; /* that have found `refused` since */
+    uint64_t node;          /* result of the repeated lookup; 0: none yet */
+    uint64_t refused;       /* the node of the failed call */
+    bool has_found_refused; /* in a lookup since then */
 };
 
 /* The inode table of a file system. */

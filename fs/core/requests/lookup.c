@@ -203,12 +203,14 @@ static struct inode *inode_under_other_name(struct lookup *lookup, const struct 
 }
 
 /* Fails with ESTALE, so that the kernel restarts the call: the file has left the name at which this
- * thread has just found it. See name_found_before(). */
+ * thread has just found it. See name_found_before(). The kernel restarts a call only once, so an
+ * open that follows must not fail in this way too. */
 static void lookup_restart_call(struct lookup *lookup)
 {
     struct inode *inode = inode_of_file(lookup->fs, &lookup->seen.file);
     if (inode)
         inode->found_by = (struct found_by){0};
+    open_retry_begin(lookup->fs, lookup->thread, inode ? inode->id : 0);
     lookup_end(lookup, NULL, -ESTALE);
 }
 

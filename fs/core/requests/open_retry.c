@@ -22,15 +22,18 @@ struct open_retry *open_retry_of(struct fs *fs, uint32_t thread)
     return NULL;
 }
 
-/* A retry that the kernel denies sends no open. The next lookup of that file begins a new call. */
+/* A retry sends no open if the kernel denies it, or if the call is no open. Any lookup after that
+ * of the refused file begins a new call. */
 void open_retry_note_lookup(struct fs *fs, uint32_t thread, uint64_t node)
 {
     struct open_retry *retry = open_retry_of(fs, thread);
     if (retry == NULL)
         return;
     retry->node = node;
-    if (node == 0 || (node == retry->refused && ++retry->lookups > 1))
+    if (node == 0 || retry->has_found_refused)
         open_retry_end(retry);
+    else
+        retry->has_found_refused = node == retry->refused;
 }
 
 void open_retry_begin(struct fs *fs, uint32_t thread, uint64_t node)

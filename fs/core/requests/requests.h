@@ -6,7 +6,7 @@
 #include "fs/core/requests/fs.h"
 
 /* ---- requests/open_retry.c ---- */
-/* Records that an open of `node` by `thread` has failed with ESTALE. */
+/* Records that an open or a lookup of `node` by `thread` has failed with ESTALE. */
 void open_retry_begin(struct fs *fs, uint32_t thread, uint64_t node);
 void open_retry_end(struct open_retry *retry);
 /* Returns the state of the open that `thread` is retrying, or NULL. An open that finds its file
