@@ -60,11 +60,16 @@ static void update_free(struct times_update *update)
     free(update);
 }
 
+static bool is_pending(const struct times_update *update)
+{
+    return update->timer || update->in_flight;
+}
+
 /* Frees the update if it has neither a timer nor a put in flight. The root's update keeps its time,
  * because the root may have no record to update. */
 static void free_if_idle(struct times_update *update)
 {
-    if (update->timer || update->in_flight || (update->key->size == 0 && update->at_ns))
+    if (is_pending(update) || (update->key->size == 0 && update->at_ns))
         return;
     map_remove(&update->fs->inodes->touched, blob_slice(update->key));
     update_free(update);
@@ -98,8 +103,7 @@ int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known
     const struct times_update *update = map_get(&fs->inodes->touched, directory);
     if (update == NULL || update->at_ns == 0)
         return known_ns;
-    bool is_pending = update->timer || update->in_flight;
-    return is_pending || update->at_ns > known_ns ? updated_time(fs, update->at_ns, known_ns)
+    return is_pending(update) || update->at_ns > known_ns ? updated_time(fs, update->at_ns, known_ns)
                                                   : known_ns;
 }
 
@@ -201,16 +205,18 @@ static void update_schedule(struct times_update *update)
         update->timer = face->after(face->arg, TOUCH_DELAY_MS, update_on_timer, update);
 }
 
+static bool is_foreign(struct fs *fs, const struct seen *seen)
+{
+    struct toystore_op session = fs_session(fs);
+    return !session_equal(&seen->op, &session);
+}
+
 /* Returns true if another mount has changed the record since the update was scheduled. Its times
  * are later than the update's, or this mount has hidden them behind the update's. */
 static bool needs_new_time(const struct times_update *update, const struct seen *seen)
 {
-    if (seen->attributes.mtime_ns != update->stored_ns)
-        return true;
-    if (seen->attributes.ctime_ns == update->known_ctime_ns)
-        return false;
-    struct toystore_op session = fs_session(update->fs);
-    return !session_equal(&seen->op, &session);
+    return seen->attributes.mtime_ns != update->stored_ns ||
+           (seen->attributes.ctime_ns != update->known_ctime_ns && is_foreign(update->fs, seen));
 }
 
 static void put_on_record(void *arg, int error, const struct seen *seen)
@@ -281,6 +287,18 @@ void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
     update->known_ctime_ns = known->ctime_ns;
     if (known->mtime_ns > update->stored_ns)
         update->stored_ns = known->mtime_ns;
+}
+
+void dir_times_on_version(struct inode *directory, const struct seen *seen)
+{
+    const struct toystore_op *cached = &directory->seen.op;
+    if (op_none(cached) || op_equal(cached, &seen->op) || !is_foreign(directory->fs, seen))
+        return;
+    struct times_update *update = map_get(&directory->fs->inodes->touched, inode_prefix(directory));
+    if (update == NULL || update->at_ns == 0 || !is_pending(update))
+        return;
+    update->at_ns++;
+    update_schedule(update);
 }
 
 void dir_times_on_listing(struct inode *directory, uint32_t thread)
@@ -376,7 +394,7 @@ size_t dir_times_flush_and_wait(struct fs *fs, void (*done)(void *arg, int error
 bool dir_times_are_pending(const struct fs *fs)
 {
     MAP_VALUES (const struct times_update, update, &fs->inodes->touched)
-        if (update->timer || update->in_flight)
+        if (is_pending(update))
             return true;
     return false;
 }

@@ -239,6 +239,8 @@ void inode_cache_version(struct inode *inode, const struct seen *seen)
 {
     struct fs *fs = inode->fs;
     reduced_mode_note_version(inode, seen);
+    if (seen->kind == TOYSTORE_DIRECTORY)
+        dir_times_on_version(inode, seen);
     if (seen->brief && !inode->seen.listed && same_version(&inode->seen, seen)) {
         inode->seen.at_ns = seen->at_ns;
         return;

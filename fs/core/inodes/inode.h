@@ -449,6 +449,9 @@ unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller calle
  * `known` has the directory's cached attributes, or is NULL. */
 void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
                       const struct toystore_attributes *known);
+/* Call before `seen` becomes the cached version of `directory`. If it has another mount's change,
+ * advances a pending update, whose times would otherwise hide those of a slower clock. */
+void dir_times_on_version(struct inode *directory, const struct seen *seen);
 /* Call when `thread` opens `directory`. A root without a record has no times that other mounts
  * could change, so each listing by an NFS server advances them, and the clients list it again. */
 void dir_times_on_listing(struct inode *directory, uint32_t thread);

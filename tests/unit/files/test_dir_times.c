@@ -85,6 +85,18 @@ static void list(uint64_t node)
     pump();
 }
 
+/* Calls fsync on a directory of `other`. */
+static void sync_other(uint64_t directory)
+{
+    fs_opendir(other, directory, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t handle = last.answer.handle;
+    fs_fsyncdir(other, handle, true, keep, NULL);
+    assert_int_equal(ended(), 0);
+    fs_releasedir(other, handle);
+    pump();
+}
+
 /* `directory` is the node of "d" in the mount `other`. */
 static void expect_change_by_other(uint64_t directory)
 {
@@ -134,6 +146,31 @@ static void behind_an_update_that_is_pending(void **state)
     pass_ms(100);
     make_directory(exported, lookup(exported, "d"), "second");
     expect_change_by_other(directory);
+}
+
+static bool is_touch(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_PUT && request->change == TOYSTORE_TOUCH &&
+           store.session == exported_session;
+}
+
+/* The later times of `exported` wait for their put, first on its timer and then in flight. */
+static void after_an_fsync_behind_a_pending_update(void **state)
+{
+    (void)state;
+    ahead_ns = 10 * SECOND_NS;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    make_directory(exported, node, "first");
+    store.holds = is_touch;
+    for (char name[] = "a"; name[0] <= 'c'; name[0]++) {
+        int64_t listed_ns = exported_ctime_ns(node);
+        make_directory(other, directory, name);
+        sync_other(directory);
+        pass_ms(FRESH_MS);
+        assert_int_not_equal(exported_ctime_ns(node), listed_ns);
+        pass_ms(name[0] == 'b' ? TOUCH_DELAY_MS : 0);
+    }
+    let_all_go();
 }
 
 /* The update for an earlier name stores the time of a create that is not published yet. */
@@ -230,11 +267,13 @@ static void not_for_a_publication(void **state)
     }
 }
 
-/* Returns how many names of the first `count` random steps `exported` finds. */
-static unsigned count_names(uint64_t node, unsigned count)
+enum { SEEDS = 2000, STEPS = 6 };
+
+/* Returns how many names of the random steps `exported` finds. */
+static unsigned count_names(uint64_t node)
 {
     unsigned found = 0;
-    for (unsigned step = 0; step < count; step++) {
+    for (unsigned step = 0; step < STEPS; step++) {
         fs_lookup(exported, node, (char[]){(char)('a' + step), 0}, user, keep, NULL);
         found += ended() == 0;
     }
@@ -260,34 +299,49 @@ static uint64_t change_at_random(struct prng *prng, struct fs *fs, uint64_t dire
     return 0;
 }
 
-/* Both mounts change a directory, and a client lists it after each step. In the end, the ctime must
- * differ from that of every listing which lacks a name. */
+struct listing {
+    int64_t ctime_ns;
+    unsigned names;
+};
+
+/* Fails if a client would keep a listing that lacks a name, once cached attributes have expired. */
+static void expect_no_outdated(unsigned seed, uint64_t node, const struct listing *listings,
+                               unsigned count)
+{
+    unsigned names = count_names(node);
+    pass_ms(FRESH_MS);
+    for (unsigned step = 0; step < count; step++)
+        if (listings[step].names != names && listings[step].ctime_ns == exported_ctime_ns(node))
+            fail_msg("seed %u: the listing after step %u stays valid", seed, step);
+}
+
+/* Both mounts change a directory, and a client lists it after each step. After an fsync and in the
+ * end, the ctime must differ from that of every listing which lacks a name. */
 static void in_random_sequences(void **state)
 {
     (void)state;
-    enum { SEEDS = 2000, STEPS = 6 };
     static const int64_t offsets_ms[] = {0, 30, -30, 400, -400, 20000, -20000, 3600000, -3600000};
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
         struct prng prng;
         prng_seed(&prng, seed);
         ahead_ns = offsets_ms[seed % (sizeof offsets_ms / sizeof offsets_ms[0])] * 1000000;
         uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
-        int64_t listed_ns[STEPS];
-        unsigned listed[STEPS];
+        struct listing listings[STEPS];
         struct fs *writers[STEPS];
         uint64_t handles[STEPS];
         for (unsigned step = 0; step < STEPS; step++) {
             struct fs *fs = writers[step] = prng_chance(&prng, 1, 2) ? exported : other;
             handles[step] = change_at_random(&prng, fs, fs == exported ? node : directory, step);
+            if (prng_chance(&prng, 1, 4)) {
+                sync_other(directory);
+                expect_no_outdated(seed, node, listings, step);
+            }
             pass_ms(1 + (unsigned)prng_below(&prng, 600));
-            listed_ns[step] = exported_ctime_ns(node);
-            listed[step] = count_names(node, STEPS);
+            listings[step].ctime_ns = exported_ctime_ns(node);
+            listings[step].names = count_names(node);
         }
         pass_ms(2000);
-        for (unsigned step = 0; step < STEPS; step++)
-            if (listed[step] != count_names(node, STEPS) &&
-                listed_ns[step] == exported_ctime_ns(node))
-                fail_msg("seed %u: the listing after step %u stays valid", seed, step);
+        expect_no_outdated(seed, node, listings, STEPS);
         for (unsigned step = 0; step < STEPS; step++)
             if (handles[step] != 0)
                 release(writers[step], handles[step]);
@@ -304,6 +358,7 @@ int main(void)
                                        TEST(after_a_change_that_the_mount_has_not_seen),
                                        TEST(after_an_unseen_change_with_a_wrong_clock),
                                        TEST(behind_an_update_that_is_pending),
+                                       TEST(after_an_fsync_behind_a_pending_update),
                                        TEST(after_a_late_publication),
                                        TEST(with_simultaneous_updates),
                                        TEST(in_a_root_without_a_record),
