@@ -103,8 +103,9 @@ int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known
     const struct times_update *update = map_get(&fs->inodes->touched, directory);
     if (update == NULL || update->at_ns == 0)
         return known_ns;
-    return is_pending(update) || update->at_ns > known_ns ? updated_time(fs, update->at_ns, known_ns)
-                                                  : known_ns;
+    return is_pending(update) || update->at_ns > known_ns
+               ? updated_time(fs, update->at_ns, known_ns)
+               : known_ns;
 }
 
 /* Wakes the waiters after the last put. Errors are ignored: a removed directory needs no times, and

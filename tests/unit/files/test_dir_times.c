@@ -229,7 +229,9 @@ static void not_without_a_change(void **state)
     (void)state;
     uint64_t node = lookup(exported, "d");
     make_directory(exported, node, "first");
+    int64_t made_ns = exported_ctime_ns(node);
     pass_ms(100);
+    assert_int_equal(exported_ctime_ns(node), made_ns);
     set_mode(exported, node);
     int64_t shown_ns = exported_ctime_ns(node), root_ns = exported_ctime_ns(FS_ROOT);
     list(node);
@@ -261,8 +263,10 @@ static void not_for_a_publication(void **state)
         if (name[0] == 'b')
             set_mode(exported, node);
         int64_t shown_ns = exported_ctime_ns(node);
-        pass_ms(2000);
-        assert_int_equal(exported_ctime_ns(node), shown_ns);
+        for (unsigned ms = 0; ms < 2000; ms += FRESH_MS) {
+            pass_ms(FRESH_MS);
+            assert_int_equal(exported_ctime_ns(node), shown_ns);
+        }
         release(exported, handle);
     }
 }
