@@ -91,6 +91,7 @@ def names(exported, native):
         directory = os.open(native, os.O_RDONLY)
         os.fsync(directory)
         os.close(directory)
+        time.sleep(0.05)  # toystore-semantics(7) gives the exporting mount's cached attributes that long
         assert sorted(os.listdir(exported)) == sorted(os.listdir(native)), "the listing is outdated"
 
     compare()
