@@ -140,6 +140,12 @@ bool compat_is_nfs_server(const struct fs *fs, uint32_t thread)
            program == fs_program_hash(slice_str("nfsd"));
 }
 
+bool compat_is_kernel_nfs_server(const struct fs *fs, uint32_t thread)
+{
+    return fs->config.exports && fs->config.program_of &&
+           fs->config.program_of(thread) == fs_program_hash(slice_str("nfsd"));
+}
+
 bool compat_is_sqlite_shm(struct slice key)
 {
     static const char end[] = "-shm";

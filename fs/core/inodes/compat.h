@@ -34,6 +34,10 @@ bool compat_close_is_unchecked(const struct handle *handle, uint32_t thread);
 bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_t size);
 /* Returns true if the mount is exported, and `thread` is an NFS server's or cannot be inspected. */
 bool compat_is_nfs_server(const struct fs *fs, uint32_t thread);
+/* Returns true if the mount is exported, and `thread` is known to be the kernel's NFS server. That
+ * creates every file with a lookup and a mknod, and passes EEXIST on even to an open without
+ * O_EXCL. After EAGAIN its client repeats the open. */
+bool compat_is_kernel_nfs_server(const struct fs *fs, uint32_t thread);
 /* Returns true for the key of SQLite's shared-memory file, NAME-shm. */
 bool compat_is_sqlite_shm(struct slice key);
 /* Sets inode->has_mutexes if bytes that were read or written show an LMDB lock file. */

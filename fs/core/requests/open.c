@@ -423,6 +423,9 @@ static void created(void *arg, int error)
 {
     struct opening *opening = arg;
     struct content *content = opening->content;
+    if (error == -EEXIST && opening->closed &&
+        compat_is_kernel_nfs_server(opening->fs, opening->caller.pid))
+        error = -EAGAIN;
     if (error < 0) {
         inode_remove_name(opening->inode, content->key);
         content_unlink(content);

@@ -79,6 +79,30 @@ def locks(exported, native):
             assert lock(file, fcntl.F_UNLCK, 0, 4)
 
 
+def create(path, flags, delay=0.0):
+    """Returns False if the file exists."""
+    time.sleep(delay)
+    try:
+        os.close(os.open(path, os.O_WRONLY | os.O_CREAT | flags))
+    except FileExistsError:
+        return False
+    return True
+
+
+def creates(exported, native):
+    """Another mount creates the same name, at each moment of the export's create. Only O_EXCL has a loser."""
+    rounds, began = 40, time.monotonic()
+    create(exported / "timed", 0)
+    duration = time.monotonic() - began
+    with ThreadPoolExecutor() as pool:
+        for number in range(rounds):
+            for flags in 0, os.O_EXCL:
+                name = f"{number}-{flags}"
+                rival = pool.submit(create, native / name, os.O_EXCL, duration * number / rounds / 2)
+                created, rival_created = create(exported / name, flags), rival.result()
+                assert created != rival_created if flags else created, f"{name}: {created} beside {rival_created}"
+
+
 def state_of(path):
     return path.exists() and (path.stat().st_size, path.read_bytes())
 
@@ -247,6 +271,6 @@ def confined(exported, native):
     assert is_refused(Path.touch, Path("new")) and not (moved / "new").exists()
 
 
-CHECKS = (locks, names, listing, open_files, open_files_without_fsync, full_disks, snapshot_directory, snapshot_file,
-          confined)
+CHECKS = (locks, creates, names, listing, open_files, open_files_without_fsync, full_disks, snapshot_directory,
+          snapshot_file, confined)
 {check.__name__: check for check in CHECKS}[sys.argv[1]](*map(Path, sys.argv[2:]))

@@ -142,6 +142,7 @@ restart_server() {
 }
 
 check_calls() {
+    check creates "$client_check creates \$here \$there"
     check coherence "python3 /test/exports_coherence.py ${label#*-} \$here \$there 4"
     # The client's toystore mount changes a directory whose times come from faster clocks.
     must $client "date --set '-20 seconds'"

@@ -1,5 +1,5 @@
-/* An NFS server's truncations are published before they return. Other programs on an exported mount
- * still replace a file's contents in one step. */
+/* An NFS server's truncations are published before they return, and the kernel's server repeats a
+ * create that has lost a race. Other programs on an exported mount see neither. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -106,12 +106,30 @@ static void a_failed_open_leaves_the_contents(void **state)
     assert_string_equal(cat(exported, "f"), "old");
 }
 
+/* Another mount has created the name since the kernel's lookup. */
+static int late_mknod(const char *name)
+{
+    program = name;
+    fs_mknod(exported, FS_ROOT, "f", S_IFREG | 0644, 0, user, keep, NULL);
+    return ended();
+}
+
+static void only_the_kernels_server_repeats_a_create(void **state)
+{
+    (void)state;
+    write_old();
+    assert_int_equal(late_mknod("nfsd"), -EAGAIN);
+    assert_int_equal(late_mknod("mknod"), -EEXIST);
+    assert_int_equal(late_mknod(NULL), -EEXIST);
+    assert_string_equal(cat(exported, "f"), "old");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(a_new_file_is_extended_at_once),
-                                       TEST(only_a_server_empties_a_file_at_once),
-                                       TEST(a_failed_open_leaves_the_contents)};
+    const struct CMUnitTest tests[] = {
+        TEST(a_new_file_is_extended_at_once), TEST(only_a_server_empties_a_file_at_once),
+        TEST(only_the_kernels_server_repeats_a_create), TEST(a_failed_open_leaves_the_contents)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
