@@ -231,6 +231,7 @@ core_names = [
   'core/coord/put/coord_round.c',
   'core/coord/put/coord_sloppy.c',
   'core/coord/put/coord_store.c',
+  'core/coord/put/put_withdrawal.c',
   'core/coord/put/sent_values.c',
   'core/coord/put/store_encode.c',
   'core/coord/put/store_payload.c',

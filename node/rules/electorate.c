@@ -120,6 +120,8 @@ static unsigned quorum_size(const struct electorate *electorate, unsigned at, en
         return electorate->layouts[at].q;
     case QUORUM_BODIES:
         return electorate->layouts[at].bodies;
+    case QUORUM_BLOCK:
+        return electorate->layouts[at].n - electorate->layouts[at].maj + 1;
     case QUORUM_MEET:
         return electorate->layouts[at].f;
     case QUORUM_SHOW:

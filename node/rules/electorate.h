@@ -13,6 +13,7 @@ enum quorum {
     QUORUM_ACCEPT,   /* q = max(w, maj) acknowledgements make a put */
     QUORUM_BODIES,   /* q bodies make a chunk safe; k - 1 more shards for a coded one */
     QUORUM_MEET,     /* F owners meet every quorum */
+    QUORUM_BLOCK,    /* without these n - maj + 1 owners, the others are no majority */
     QUORUM_SHOW      /* n - r + 1 owners show what a get may return */
 };
 

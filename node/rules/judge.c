@@ -259,6 +259,16 @@ static void chain(struct arena *arena, const struct record *base, const struct j
     register_remember(arena, reg, &put->op, answer, put->era);
 }
 
+void judge_unchanged(const struct record *base, const struct judge_put *put, struct record *ret)
+{
+    *ret = *base;
+    if (base->has_register)
+        return;
+    ret->has_register = true;
+    ret->reg = (struct reg){.born = put->era};
+    ret->reg.version.checksum = version_checksum(&ret->reg.version);
+}
+
 static void refuse(struct arena *arena, const struct record *base, const struct judge_put *put,
                    enum toystore_status answer, struct judgement *ret)
 {
@@ -267,11 +277,7 @@ static void refuse(struct arena *arena, const struct record *base, const struct 
     if (!put->again)
         return;
     ret->verdict = VERDICT_REMEMBER;
-    ret->record = (struct record){0};
-    if (base->has_register)
-        ret->record.reg = base->reg;
-    else /* a chain that begins with a refusal: nothing is there */
-        ret->record.reg.version.checksum = version_checksum(&ret->record.reg.version);
+    judge_unchanged(base, put, &ret->record);
     chain(arena, base, put, (uint8_t)answer, &ret->record);
 }
 

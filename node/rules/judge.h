@@ -48,6 +48,10 @@ struct judgement {
 void judge(struct arena *arena, const struct record *shown, const struct judge_put *put,
            struct judgement *ret);
 
+/* Returns the record to accept if the put changes nothing: `base`, with a tombstone of no op if it
+ * has no register. */
+void judge_unchanged(const struct record *base, const struct judge_put *put, struct record *ret);
+
 /* What is put unconditionally replaces whatever its session has put before, read or not. */
 bool judge_whole(const struct judge_put *put);
 

@@ -511,10 +511,19 @@ unsigned cluster_reserve_commits(unsigned node)
     return cluster.nodes[node].reserve_commits;
 }
 
+/* A full disk still takes the promise for an absent key. */
+static bool is_bare_promise(const struct batch_write *write)
+{
+    struct entry entry;
+    return write->rest.size == 0 && entry_decode(blob_slice(write->value), &entry) == 0 &&
+           entry.record.size == 0;
+}
+
 static bool adds_records(const struct batch *batch, enum batch_need need)
 {
     for (size_t i = 0; i < batch->count && batch->need == need; i++)
-        if (batch->writes[i].space == TOYSTORE_RECORDS && !batch->writes[i].remove)
+        if (batch->writes[i].space == TOYSTORE_RECORDS && !batch->writes[i].remove &&
+            !is_bare_promise(&batch->writes[i]))
             return true;
     return false;
 }

@@ -1,5 +1,5 @@
 # Large and slow disks.
-foreach name : ['background', 'guards', 'missing_chunks', 'rebalance', 'slow_chunks', 'space']
+foreach name : ['background', 'full_replicas', 'guards', 'missing_chunks', 'rebalance', 'slow_chunks', 'space']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'capacity/' + name: program}

@@ -1,4 +1,4 @@
-foreach name : ['full_and_dead', 'full_of_empty_files', 'last_byte', 'removed_names']
+foreach name : ['full_and_dead', 'full_of_empty_files', 'last_byte', 'removed_names', 'two_of_three']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env,
        depends: removed_names)
 endforeach

@@ -2,6 +2,7 @@
  * copy, then sends the others theirs all at once, answers at q and finishes the rest behind the
  * answer, with hints for owners that could not be reached. */
 #include "core/coord/put/coord_put.h"
+#include "core/coord/put/put_withdrawal.h"
 #include "core/coord/stand_in.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
@@ -269,6 +270,8 @@ static void check_accepts(struct core *core, struct coord_put *put)
         quorum_wait(core, call);
     else if (call->failed & put_self(core, put))
         own_unsynced(core, put);
+    else if (withdrawal_begin(put))
+        put_move(core, put, PUT_PROMISE);
     else
         put_short(core, put);
 }
@@ -291,8 +294,10 @@ static void accept_answer(struct core *core, uint64_t handle, uint64_t index,
     struct coord_put *put = quorum_on_reply(core, &core->coord->puts, handle, index, answer, &reply);
     if (!put)
         return;
-    if (reply.status == TOYSTORE_NO_SPACE)
+    if (reply.status == TOYSTORE_NO_SPACE) {
         stand_in_on_no_space(core, answer->from);
+        put->refused_by |= 1u << quorum_member(index);
+    }
     if (put->call.op.state == PUT_BEHIND) {
         if (reply.status == TOYSTORE_OK && put->chosen)
             send_settled(core, put, 1u << quorum_member(index));
@@ -310,6 +315,7 @@ void put_accept(struct core *core, struct operation *operation)
     quorum_begin_request(&put->call, accept_method(put), put->accept, accept_answer);
     quorum_use_delta(&put->call, put->accept_delta, put->others);
     put->accept = put->accept_delta = NULL;
+    put->refused_by = 0;
     if (put->durable && !key_is_durable(put->call.key)) /* this node has its copy, not synced yet */
         put->others |= put_self(core, put);
     else

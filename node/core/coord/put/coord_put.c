@@ -307,6 +307,7 @@ static void put_pause(struct core *core, struct operation *operation)
         most = COORD_PAUSE_MS;
     most = min_u64(most, COORD_PAUSE_MS_MAX);
     uint64_t least = most / 2;
+    put->withdraws = false;
     most = max_u64(most, slow_pause_ms(core, put));
     quorum_end_request(&put->call);
     timer_set(core, &put->call.timer,

@@ -81,6 +81,8 @@ struct coord_put {
     bool tells;                  /* or a put_tell_request: */
     struct blob *accept_delta;   /* `accept` as a Delta against the replaced record, or NULL */
     uint32_t others;             /* those that are asked to accept */
+    uint32_t refused_by;         /* those that have refused the last accept for lack of space */
+    bool withdraws;              /* this round undoes that accept (put_withdrawal.h) */
     bool chosen;                 /* q accepted */
     bool unknown;                /* the own copy is damaged */
     bool unread;   /* it is the only one: judged by what the directory's index says of it */

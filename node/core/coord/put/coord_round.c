@@ -4,6 +4,7 @@
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/put/coord_put.h"
+#include "core/coord/put/put_withdrawal.h"
 #include "core/replica/full_replica.h"
 #include "core/replica/audited.h"
 #include "rules/shown_sibling.h"
@@ -65,6 +66,8 @@ static void promise_work(struct core *core, struct replica_work *work)
     work->entry.promised = put->ballot;
     work->write = true;
     work->durable = key_is_durable(put->call.key);
+    if (put->withdraws)
+        return;
     struct buf bytes = {0};
     if (work->record.has_register || work->record.sloppy_count > 0)
         record_encode(&bytes, &work->record);
@@ -287,6 +290,8 @@ static void prepared(struct core *core, struct coord_put *put)
     bool sealed = put->call.tally.base.reg.since_us <= put->call.view.marks.fence_us;
     if (late == LATE_UNPROVEN && (sealed || admits))
         prove_base(core, put);
+    else if (put->withdraws)
+        withdrawal_on_promises(core, put);
     else if (put->kind == TASK_PUT)
         judge_round(core, put, chosen, late);
     else if (!admits && is_repaired(put, chosen))
@@ -301,9 +306,10 @@ static void check_promises(struct core *core, struct coord_put *put)
 {
     const struct tally *tally = &put->call.tally;
     uint32_t open = quorum_pending(&put->call);
-    if (electorate_has(&tally->electorate, tally->shown, QUORUM_MAJORITY))
+    enum quorum needed = put->withdraws ? QUORUM_BLOCK : QUORUM_MAJORITY;
+    if (electorate_has(&tally->electorate, tally->shown, needed))
         prepared(core, put);
-    else if (!electorate_can(&tally->electorate, tally->shown, open, QUORUM_MAJORITY))
+    else if (!electorate_can(&tally->electorate, tally->shown, open, needed))
         put_short(core, put);
     else
         quorum_wait(core, &put->call);
@@ -347,7 +353,8 @@ void put_prepare(struct core *core, struct operation *operation)
                                                       .on_behalf = on_behalf}),
                          prepare_answer);
     put->call.asked = put->call.good = put_self(core, put);
-    quorum_send(core, &put->call, put_targets(core, put, QUORUM_MAJORITY));
+    uint32_t targets = put_targets(core, put, QUORUM_MAJORITY);
+    quorum_send(core, &put->call, put->withdraws ? targets & put->refused_by : targets);
     check_promises(core, put);
 }
 
