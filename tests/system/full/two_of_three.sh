@@ -4,7 +4,6 @@
 # shellcheck source=tests/system/full/lib.sh
 . "$(dirname "$0")/lib.sh"
 start_small_cluster 3
-start_mount exported --seed "$(host 1)" --host "$(host 20)" -o export "${production_probes[@]}"
 keys=(0 1 2 3 4 5 6 7)
 make_victims victims
 mkdir "$work/m/top" || die "no directory"
@@ -21,7 +20,7 @@ refuses() { # MESSAGE COMMAND...
 }
 
 for i in "${keys[@]}"; do
-    refuses 'No space left' dd if="$work/new" of="$work/exported/top/old$i" bs=20000 conv=notrunc,fsync
+    refuses 'No space left' dd if="$work/new" of="$work/m/top/old$i" bs=20000 conv=notrunc,fsync
     refuses 'full|space' toystore put "top/command$i" <"$work/new"
     refuses 507 curl -fsS -T "$work/new" "http://$(host 1):8001/top/http$i"
     refuses 507 s3 1 PUT "/top/s3$i" "@$work/new"

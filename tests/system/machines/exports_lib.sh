@@ -123,10 +123,12 @@ across() {
 hand_over() { must $server 'mount -o remount,restart /mnt/toy'; }
 drop_caches() { must $server 'sync && echo 3 >/proc/sys/vm/drop_caches && echo 3 >/proc/sys/vm/drop_caches'; }
 
+# If one node has space, the others may store a write in their reserves.
 is_full() {
     local number
     for number in 1 2 3; do cat /dev/zero >>"$work/d$number/filler"; done
-    ! head -c 1000 /dev/urandom | dd of="$native/probe" conv=fsync
+    [ "$(ts 1 status --json | grep -o '"id": "disk_full"' | wc -l)" = 3 ] &&
+        ! head -c 20000 /dev/urandom | dd iflag=fullblock bs=20000 of="$native/probe" conv=fsync
 } 2>/dev/null
 fill_disks() { eventually is_full || die "full disks accept data"; }
 free_disks() {
