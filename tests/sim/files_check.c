@@ -50,7 +50,8 @@ static void take_name(struct sim *sim, struct file_client *client,
     name->busy--;
     name->known = known_after(result->status, name->known, done);
     name->sloppy = name->sloppy || result->sloppy;
-    if (result->status == TOYSTORE_OK)
+    /* A listing that overlaps a put may show its accept, also if the put is then withdrawn. */
+    if (result->status == TOYSTORE_OK || result->status == TOYSTORE_NO_SPACE)
         name->since = sim->files->clock;
     name->durable = client->durable && result->status == TOYSTORE_OK;
 }

@@ -1,5 +1,6 @@
 /* Puts that a coordinator accepts and full replicas refuse (PROTOCOL 4, "Full replicas"). */
 #include "../rule.h"
+#include "../snapshots/take.h"
 
 enum { AT_ONCE_US = 1000000, REPAIRED_MS = 20000 };
 
@@ -116,6 +117,35 @@ static void a_withdrawn_put_stays_absent_without_its_coordinator(void **state)
     }
 }
 
+static void keep_status(void *arg, const struct toystore_result *result)
+{
+    *(enum toystore_status *)arg = result->status;
+}
+
+/* A snapshot is taken while one replica does not promise. */
+static void a_failed_withdrawal_is_repeated(void **state)
+{
+    (void)state;
+    cluster_keeps_past(true);
+    start(3);
+    unsigned owners[CLUSTER_MAX];
+    cluster_owners("name", owners);
+    cluster_run_ms(130000);
+    fill(owners[0] + 1, 2);
+    cluster_lose_where(METHOD_PREPARE, owners[0], owners[1], true);
+    struct toystore_request create = creation();
+    enum toystore_status status = TOYSTORE_UNKNOWN;
+    cluster_submit(owners[0], &create, keep_status, &status);
+    cluster_run_ms(100);
+    snapshot_call(owners[2],
+                  (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str("later")});
+    cluster_run_ms(3000);
+    cluster_lose_where(METHOD_PREPARE, owners[0], owners[1], false);
+    cluster_run_ms(5000);
+    assert_int_equal(status, TOYSTORE_NO_SPACE);
+    expect_unchanged();
+}
+
 static void copy_record(unsigned from, unsigned to, const char *key)
 {
     struct entry entry;
@@ -187,6 +217,7 @@ int main(void)
         cmocka_unit_test_teardown(one_full_replica_of_two_fails_a_put, stop),
         cmocka_unit_test_teardown(three_full_replicas_of_five_fail_a_put, stop),
         cmocka_unit_test_teardown(a_withdrawn_put_stays_absent_without_its_coordinator, stop),
+        cmocka_unit_test_teardown(a_failed_withdrawal_is_repeated, stop),
         RULE_TEST(a_put_that_is_chosen_meanwhile_succeeds, withdrawn_unasked),
         cmocka_unit_test_teardown(a_put_waits_for_a_replica_that_restarts, stop),
         cmocka_unit_test_teardown(a_sloppy_put_of_one_copy_goes_on, stop),

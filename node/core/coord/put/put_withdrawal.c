@@ -12,7 +12,7 @@ static bool may_succeed_sloppily(const struct coord_put *put)
 
 bool withdrawal_begin(struct coord_put *put)
 {
-    if (put->kind != TASK_PUT || put->withdraws || put->proving || put->finishing ||
+    if (put->kind != TASK_PUT || put->withdraws || put->finishing ||
         key_is_durable(put->call.key) || may_succeed_sloppily(put))
         return false;
     put->withdraws = electorate_has(&put->call.tally.electorate, put->refused_by, QUORUM_BLOCK);
