@@ -18,7 +18,7 @@ static int stop(void **state)
 {
     (void)state;
     cluster_stop();
-    cluster_copies(0);
+    cluster_partitions(16);
     cluster_keeps_past(false);
     cluster_configure(NULL);
     return 0;
@@ -146,6 +146,35 @@ static void a_failed_withdrawal_is_repeated(void **state)
     expect_unchanged();
 }
 
+/* The tombstones of withdrawals themselves start collections, and so new eras. */
+static void a_put_of_an_older_era_is_withdrawn(void **state)
+{
+    (void)state;
+    cluster_partitions(1);
+    start(3);
+    unsigned owners[CLUSTER_MAX];
+    cluster_owners("name", owners);
+    fill(owners[0] + 1, 2);
+    cluster_lose_where(METHOD_PREPARE, owners[0], owners[1], true);
+    struct toystore_request create = creation();
+    enum toystore_status status = TOYSTORE_UNKNOWN;
+    cluster_submit(owners[0], &create, keep_status, &status);
+    struct toystore_request deletion = {
+        .type = TOYSTORE_PUT, .key = bytes_text("file"), .change = TOYSTORE_DELETE};
+    assert_int_equal(cluster_call(client, &deletion)->status, TOYSTORE_OK);
+    struct core *core = cluster_core(owners[0]);
+    struct era era = view_era(view_of(core, 0));
+    core->config.collect_min = 1;
+    for (unsigned ms = 0; era_compare(view_era(view_of(core, 0)), era) == 0; ms += 10) {
+        assert_true(ms < 15000);
+        cluster_run_ms(10);
+    }
+    cluster_lose_where(METHOD_PREPARE, owners[0], owners[1], false);
+    cluster_run_ms(5000);
+    assert_int_equal(status, TOYSTORE_NO_SPACE);
+    assert_int_equal(cluster_get(client, "name")->status, TOYSTORE_NOT_FOUND);
+}
+
 static void copy_record(unsigned from, unsigned to, const char *key)
 {
     struct entry entry;
@@ -218,6 +247,7 @@ int main(void)
         cmocka_unit_test_teardown(three_full_replicas_of_five_fail_a_put, stop),
         cmocka_unit_test_teardown(a_withdrawn_put_stays_absent_without_its_coordinator, stop),
         cmocka_unit_test_teardown(a_failed_withdrawal_is_repeated, stop),
+        cmocka_unit_test_teardown(a_put_of_an_older_era_is_withdrawn, stop),
         RULE_TEST(a_put_that_is_chosen_meanwhile_succeeds, withdrawn_unasked),
         cmocka_unit_test_teardown(a_put_waits_for_a_replica_that_restarts, stop),
         cmocka_unit_test_teardown(a_sloppy_put_of_one_copy_goes_on, stop),

@@ -137,6 +137,8 @@ bool put_own_accept(struct core *core, struct coord_put *put, struct replica_wor
     work->write = true;
     work->durable = key_is_durable(put->call.key); /* else it is synced beside the others */
     unsettled_on_accept(core, work);
+    if (register_has(&record->reg, &put->put.op.id))
+        put->held_in = put->ballot.era;
     put->siblings = work->record.sloppy_count > 0;
     put->sent_before = put->sent;
     put->sent = put->sent || put->holds_op;

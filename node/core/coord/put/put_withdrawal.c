@@ -22,7 +22,10 @@ bool withdrawal_begin(struct coord_put *put)
 void withdrawal_on_promises(struct core *core, struct coord_put *put)
 {
     struct tally *tally = &put->call.tally;
-    judge(&tally->arena, &tally->base, &put->put, &put->judgement);
+    struct judge_put judged = put->put;
+    if (era_compare(judged.op.era, put->held_in) < 0) /* no collection had erased it by then */
+        judged.op.era = put->held_in;
+    judge(&tally->arena, &tally->base, &judged, &put->judgement);
     if (put->judgement.verdict == VERDICT_ANSWERED || put->judgement.verdict == VERDICT_TOO_LATE) {
         put_short(core, put);
         return;
