@@ -200,7 +200,8 @@ static bool a_put_that_is_chosen_meanwhile_succeeds(void)
     struct toystore_request put = put_request_of("file", "new");
     cluster_ask(owners[0], &put);
     cluster_run_ms(50);
-    assert_false(cluster_answered());
+    if (cluster_answered()) /* without the promise of that replica */
+        return false;
     copy_record(owners[0], owners[1], "file");
     return cluster_answer()->status == TOYSTORE_OK && shows(cluster_get(client, "file"), "new");
 }
