@@ -23,7 +23,9 @@ install_everywhere() {
     verify_everything
 }
 
-make_release_package 8
+# The release's package is optimized. Without that, its nodes saturate emulated processors.
+mkdir -p "$BUILD/optimized"
+BUILD=$BUILD/optimized OPTIMIZATION=2 make_release_package 8
 cp "$work"/old/*.deb "$work/files/old.deb"
 ln -s "$BUILD/fs" "$work/new"
 # After each refuted suspicion, release 0.4.0 compares all partitions. On emulated machines, that load causes the next

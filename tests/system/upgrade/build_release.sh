@@ -2,6 +2,7 @@
 # build_release.sh BUILD [PROTOCOL]: builds the three programs of the release with this protocol version from this
 # repository's history, unless BUILD has them already, and prints their directory. PROTOCOL may be "previous", the
 # last one before PROTOCOL_HIGH. Without it, all releases below are built. Exits with 77 in a checkout without history.
+# OPTIMIZATION is the compiler's level. It is 0 by default, which builds fastest.
 set -u
 releases=([1]=3154f3d4ad79ea505ce7a4d59224491eb95c9de2 [3]=ce6c5796cbd994caeec3643ffc45588b90342be5
     [4]=d7de0375f6166b0b43cf88bf71710d2be0de7774 [5]=c23a15547469b437c0793d33a3e0af0834fa1368
@@ -33,9 +34,10 @@ if [ ! -d "$directory/bin" ]; then
     # The compilers of those releases zeroed a whole union in an initializer, as clang still does.
     zero_unions=-fzero-init-padding-bits=unions
     ${CC:-cc} $zero_unions -fsyntax-only -x c /dev/null 2>/dev/null || zero_unions=
-    # Only the time of the build counts. Without auto_features, the release's tests are not configured.
+    # Without auto_features, the release's tests are not configured.
     CCACHE_DISABLE=1 top=$directory/source targets=${programs[*]} build "$directory/build" \
-        -Dauto_features=disabled -Dbuildtype=plain -Dwarning_level=0 "-Dc_args=-w -pipe $zero_unions" >&2
+        -Dauto_features=disabled -Dbuildtype=plain -Dwarning_level=0 \
+        "-Dc_args=-O${OPTIMIZATION:-0} -w -pipe $zero_unions" >&2
     mkdir -p "$directory/bin.new"
     mv "${programs[@]/#/$directory/build/}" "$directory/bin.new" &&
         mv "$directory"/bin{.new,} || exit 1
