@@ -23,17 +23,19 @@ set_up_node() { install_package "$1" && mount_disks "$1"; }
 # Mounts are set up minutes before any fault, so their configuration is on the disks.
 sync_disks() { must "$1" sync; }
 
-set_probe_interval() { must "$1" "echo 'probe-interval = $probe_ms' >>/etc/toystore/toystored.conf"; }
+override_defaults() {
+    must "$1" "printf '%s\n' 'probe-interval = $probe_ms' 'partitions = $partitions' >>/etc/toystore/toystored.conf"
+}
 
-# deploy [PROBE_MS]: the argument replaces the default probe interval of all nodes and mounts.
+# deploy [PROBE_MS PARTITIONS]: the arguments replace the defaults of all nodes and mounts.
 deploy() {
-    local address probe_ms=${1:-}
+    local address probe_ms=${1:-} partitions=${2:-}
     for address in "${nodes[@]}"; do new_node "$address"; done
     boot "${nodes[@]}"
     say "the machines are up"
     together set_up_node "${nodes[@]}"
     if [ -n "$probe_ms" ]; then
-        together set_probe_interval "${nodes[@]}"
+        together override_defaults "${nodes[@]}"
         placeholders[_netdev]=_netdev,probe-interval=$probe_ms
     fi
     follow deployment.md "Install with systemd"

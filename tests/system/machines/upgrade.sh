@@ -29,10 +29,8 @@ BUILD=$BUILD/optimized OPTIMIZATION=2 make_release_package 8
 cp "$work"/old/*.deb "$work/files/old.deb"
 ln -s "$BUILD/fs" "$work/new"
 # After each refuted suspicion, release 0.4.0 compares all partitions. On emulated machines, that load causes the next
-# suspicion.
-probe_ms=
-[ "$accelerator" != tcg ] || probe_ms=5000
-package=old deploy $probe_ms
+# suspicion. Even an idle node's work for 1,024 partitions can take half of such a processor.
+if [ "$accelerator" = tcg ]; then package=old deploy 5000 64; else package=old deploy; fi
 must $one 'systemd-run flock /mnt/toy/lock sleep infinity'
 
 follow upgrade.md "Upgrade a cluster" 01
