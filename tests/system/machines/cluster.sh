@@ -29,15 +29,18 @@ override_defaults() {
 
 # deploy [PROBE_MS PARTITIONS]: the arguments replace the defaults of all nodes and mounts.
 deploy() {
-    local address probe_ms=${1:-} partitions=${2:-}
+    local address probe_ms=${1:-} partitions=${2:-} mount_options=_netdev
     for address in "${nodes[@]}"; do new_node "$address"; done
     boot "${nodes[@]}"
     say "the machines are up"
     together set_up_node "${nodes[@]}"
     if [ -n "$probe_ms" ]; then
         together override_defaults "${nodes[@]}"
-        placeholders[_netdev]=_netdev,probe-interval=$probe_ms
+        mount_options+=,probe-interval=$probe_ms
     fi
+    # Emulated machines share the host's processors. While one boots, a call on another can take over 30 s.
+    [ "$accelerator" != tcg ] || mount_options+=,timeout=120
+    placeholders[_netdev]=$mount_options
     follow deployment.md "Install with systemd"
     instead_on="${writers[*]}" follow deployment.md "Mount at boot (fstab)"
     together sync_disks "${nodes[@]}"

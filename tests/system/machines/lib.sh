@@ -45,13 +45,15 @@ LogLevel quiet
 ControlPath $work/ssh-%p
 END
 
-# Keeps the journals of a failed test. TOYSTORE_KEEP_MACHINES=1 leaves its machines running until a signal.
+# Keeps the journals of a failed test. Only their ends are printed, so the timeouts also get a log of their own.
+# TOYSTORE_KEEP_MACHINES=1 leaves the machines running until a signal.
 end_machines() {
     local status=$? address
     if [ "$status" != 0 ] || has_failed; then
         cat "$work/failures" 2>/dev/null
         for address in "${!disks_of[@]}"; do
-            patience=30 on "$address" journalctl --no-pager --lines 25 >"$work/journal-$address.log" 2>&1
+            patience=60 on "$address" journalctl --no-pager >"$work/journal-$address.log" 2>&1
+            grep -E 'failed after [0-9]{2}|too slow' "$work/journal-$address.log" >"$work/timeouts-$address.log"
         done
         if [ -n "${TOYSTORE_KEEP_MACHINES:-}" ]; then
             echo "to log in to 10.0.0.N: ssh -F $work/ssh_config -p 220N machine"
