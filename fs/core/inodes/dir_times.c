@@ -27,7 +27,7 @@ struct times_update {
     int64_t known_ctime_ns; /* the record's, as cached at the last change of a name */
     uint64_t timer;
     bool durable;       /* an fsync waits for the put */
-    unsigned in_flight; /* of struct times_put; one can outlast the batching delay */
+    unsigned in_flight; /* of struct times_put; only a caller that cannot wait starts a second */
     struct waitq waiters;
 };
 
@@ -261,12 +261,22 @@ static void put_read_record(struct times_put *put)
     dentry_read(fs, blob_slice(put->key), put_on_record, put);
 }
 
+static void put_begin(struct times_update *update)
+{
+    struct times_put put = {.update = update};
+    update->in_flight++;
+    put_read_record(base_copy(&put, sizeof put));
+}
+
+/* Waits for an earlier put. In a slow cluster, the puts would pile up and conflict. */
 static void update_on_timer(void *arg)
 {
-    struct times_put put = {.update = arg};
-    put.update->timer = 0;
-    put.update->in_flight++;
-    put_read_record(base_copy(&put, sizeof put));
+    struct times_update *update = arg;
+    update->timer = 0;
+    if (update->in_flight > 0)
+        update_schedule(update);
+    else
+        put_begin(update);
 }
 
 void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
@@ -339,8 +349,8 @@ void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void 
  * map. */
 static void update_start_now(struct times_update *update)
 {
-    update->fs->face.cancel(update->fs->face.arg, update->timer);
-    update_on_timer(update);
+    fs_cancel_timer(update->fs, &update->timer);
+    put_begin(update);
 }
 
 void dir_times_postpone(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),

@@ -64,11 +64,16 @@ static int end(void **state)
     return end_both(exported, other);
 }
 
-static int64_t exported_ctime_ns(uint64_t node)
+static int64_t ctime_ns(struct fs *fs, uint64_t node)
 {
-    fs_getattr(exported, node, 0, keep, NULL);
+    fs_getattr(fs, node, 0, keep, NULL);
     assert_int_equal(ended(), 0);
     return last.answer.attr.st_ctim.tv_sec * SECOND_NS + last.answer.attr.st_ctim.tv_nsec;
+}
+
+static int64_t exported_ctime_ns(uint64_t node)
+{
+    return ctime_ns(exported, node);
 }
 
 static void set_mode(struct fs *fs, uint64_t node)
@@ -271,6 +276,33 @@ static void not_for_a_publication(void **state)
     }
 }
 
+static unsigned count_held(void)
+{
+    unsigned count = 0;
+    LIST_EACH(link, &store.held)
+    {
+        count++;
+    }
+    return count;
+}
+
+/* More puts of the same record would conflict with each other, and slow the cluster further. */
+static void with_one_put_at_a_time_in_a_slow_cluster(void **state)
+{
+    (void)state;
+    uint64_t node = lookup(exported, "d");
+    store.holds = is_touch;
+    for (char name[] = "a"; name[0] <= 'j'; name[0]++) {
+        make_directory(exported, node, name);
+        pass_ms(2 * TOUCH_DELAY_MS);
+    }
+    assert_int_equal(count_held(), 1);
+    int64_t shown_ns = exported_ctime_ns(node);
+    let_all_go();
+    pass_ms(2 * TOUCH_DELAY_MS);
+    assert_int_equal(ctime_ns(other, lookup(other, "d")), shown_ns);
+}
+
 enum { SEEDS = 2000, STEPS = 6 };
 
 /* Returns how many names of the random steps `exported` finds. */
@@ -368,6 +400,7 @@ int main(void)
                                        TEST(in_a_root_without_a_record),
                                        TEST(not_without_a_change),
                                        TEST(not_for_a_publication),
+                                       TEST(with_one_put_at_a_time_in_a_slow_cluster),
                                        TEST(in_random_sequences)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
