@@ -38,7 +38,7 @@ deploy() {
         together override_defaults "${nodes[@]}"
         mount_options+=,probe-interval=$probe_ms
     fi
-    # Emulated machines share the host's processors. While one boots, a call on another can take over 30 s.
+    # Emulated machines share the host's processors. On a busy host, a call can take over 30 s.
     [ "$accelerator" != tcg ] || mount_options+=,timeout=120
     placeholders[_netdev]=$mount_options
     follow deployment.md "Install with systemd"

@@ -137,11 +137,32 @@ log_in() { # ADDRESS
     ssh -F "$work/ssh_config" -p "$(port_of "$1")" -o ConnectTimeout=20 -M -N -f machine </dev/null &>/dev/null
 }
 
+# A thread may end meanwhile, so only the main thread's result counts.
+set_niceness() { # ADDRESS NICENESS
+    local threads=("/proc/${pid_of[$1]}/task/"*)
+    renice --priority "$2" --pid "${threads[@]##*/}" &>/dev/null
+    renice --priority "$2" --pid "${pid_of[$1]}" >/dev/null || die "cannot set the niceness of $1"
+}
+
+# at_low_priority FUNCTION ADDRESS...: calls the function with these machines, which meanwhile get only the processor
+# time that the others leave. On separate hardware, a machine that boots or installs takes none from the others.
+at_low_priority() {
+    local address
+    for address in "${@:2}"; do set_niceness "$address" 19; done
+    "$@"
+    for address in "${@:2}"; do set_niceness "$address" "$(nice)"; done
+}
+
+await_boot() { # ADDRESS...
+    local address
+    for address in "$@"; do eventually log_in "$address" || die "$address does not boot"; done
+}
+
 # boot ADDRESS...: switches the machines on at once, and waits until each accepts commands.
 boot() {
     local address
     for address in "$@"; do power_on "$address"; done
-    for address in "$@"; do eventually log_in "$address" || die "$address does not boot"; done
+    at_low_priority await_boot "$@"
 }
 
 # cut_power ADDRESS...: ends the machines at once, and drops their disks' caches. Their connections just go silent.

@@ -44,7 +44,7 @@ lost_machine() {
     unset "disks_of[$three]"
     new_node $four
     boot $four
-    set_up_node $four
+    at_low_priority set_up_node $four
     await $one 'toystore status 2>&1 | grep "if it is lost for good, replace it with a new node"'
     follow operations.md "Replace a dead node" '0[12]'
     await $one 'toystore status 2>&1 | grep "replace it with the new node" >/run/advice'
