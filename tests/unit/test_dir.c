@@ -341,7 +341,7 @@ static bool touches(const struct toystore_request *request)
     return request->change == TOYSTORE_TOUCH;
 }
 
-/* A put of its times may take longer than it takes until the next one is due. */
+/* A caller that cannot wait starts a second put of its times. */
 static void a_directory_is_remembered_until_all_its_touches_are_answered(void **state)
 {
     (void)state;
@@ -350,7 +350,8 @@ static void a_directory_is_remembered_until_all_its_touches_are_answered(void **
     store.holds = touches;
     for (const char *name = "x"; name; name = name[0] == 'x' ? "y" : NULL) {
         make_directory(directory, name);
-        pass_ms(TOUCH_DELAY_MS);
+        dir_times_put_now(a, slice_str("d"));
+        pump();
     }
     int64_t touched_ns = dir_times_effective(a, slice_str("d"), 0);
     assert_true(touched_ns > 0);
