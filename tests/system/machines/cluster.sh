@@ -69,12 +69,13 @@ writers_go_on() {
 # excuse ADDRESS...: these writers' calls may fail, until the next all_is_well.
 excuse() { (cd "$work" && touch was-interrupted "${@/#/excused-}"); }
 
-# A writer that was interrupted may have leaked chunks. Only then does the test follow the remedy for that.
+# A writer that was interrupted may have leaked chunks. Only then does the test follow the remedy for that. The repair
+# refuses while a slow node counts as down, and says to repeat it, which the next call does.
 is_well() { # ADDRESS
     on "$1" 'toystore status --wait 60 2>&1 >/dev/null' </dev/null >"$work/verdict"
     sed "s/^/$SECONDS s: /" "$work/verdict" >>"$work/verdicts.log"
     if [ -e "$work/was-interrupted" ] && grep -q 'toystore repair frees them' "$work/verdict"; then
-        must "$1" 'toystore repair'
+        must "$1" 'toystore repair >/run/repair 2>&1 || { cat /run/repair && grep -q "repeat the command" /run/repair; }'
     fi
     grep -qE '^toystore: 3 of 3 nodes, 3 copies, [0-9]+ % full, all is well' "$work/verdict"
 }
