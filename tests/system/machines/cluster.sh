@@ -47,7 +47,7 @@ deploy() {
     must $one 'mkdir /mnt/toy/writers'
     python3 "$here/writers.py" "$work" "${writers[@]}" 2>>"$work/failures" &
     pid_of[writers]=$!
-    writers_go_on
+    rounds=3 writers_go_on
     say "the cluster serves"
 }
 
@@ -86,7 +86,7 @@ all_is_well() {
     for address in "${nodes[@]}"; do
         eventually is_well "$address" || die "$address says: $(<"$work/verdict")"
     done
-    writers_go_on
+    rounds=3 writers_go_on
     rm -f "$work"/excused-*
 }
 
