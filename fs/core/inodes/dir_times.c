@@ -4,7 +4,8 @@
  * The ctime must change after each change of the names has become visible, because NFS clients keep
  * a listing until then. The local clock cannot ensure that: another machine may have stored a later
  * time. An update therefore reads the record, and puts a later time on condition that the record is
- * unchanged. That time stays before those of new files that are not published yet.
+ * unchanged. That time stays before those of new files that are not published yet. If another mount
+ * has set the mtime since the last change of a name, the update changes only the ctime.
  *
  * Directories are identified by the key prefix of their entries, which a rename does not change. */
 #include "fs/core/entries/dir_prefix.h"
@@ -25,6 +26,7 @@ struct times_update {
     int64_t at_ns;     /* the times that this mount shows, and will put; 0: no update is pending */
     int64_t stored_ns; /* the record's mtime, unless another mount has changed it */
     int64_t known_ctime_ns; /* the record's, as cached at the last change of a name */
+    int64_t changed_ns;     /* when a name last changed, by this mount's clock */
     uint64_t timer;
     bool durable;       /* an fsync waits for the put */
     unsigned in_flight; /* of struct times_put; only a caller that cannot wait starts a second */
@@ -108,6 +110,20 @@ int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known
                : known_ns;
 }
 
+/* Returns true if another mount has set the mtime after all changes that `update` accounts for. */
+static bool keeps_mtime(const struct times_update *update)
+{
+    const struct inode *inode = directory_at(update->fs, blob_slice(update->key));
+    return inode != NULL && update->changed_ns < inode->foreign_utimes_ns &&
+           inode->foreign_utimes_ns <= fs_wall_ns(update->fs);
+}
+
+int64_t dir_times_effective_mtime(struct fs *fs, struct slice directory, int64_t known_ns)
+{
+    const struct times_update *update = map_get(&fs->inodes->touched, directory);
+    return update && keeps_mtime(update) ? known_ns : dir_times_effective(fs, directory, known_ns);
+}
+
 /* Wakes the waiters after the last put. Errors are ignored: a removed directory needs no times, and
  * after a lost quorum the next change updates them. */
 static void put_end(struct times_put *put)
@@ -164,7 +180,8 @@ static void put_on_result(void *arg, const struct toystore_result *result)
     if (inode && result->status == TOYSTORE_OK) {
         /* The cached attributes may be served again after the update has been freed. */
         struct toystore_attributes *cached = &inode->seen.attributes;
-        cached->mtime_ns = updated_time(fs, put->at_ns, cached->mtime_ns);
+        if (!keeps_mtime(put->update))
+            cached->mtime_ns = updated_time(fs, put->at_ns, cached->mtime_ns);
         cached->ctime_ns = updated_time(fs, put->at_ns, cached->ctime_ns);
     }
     put_end(put);
@@ -192,8 +209,11 @@ static void put_send(struct times_put *put, const struct seen *seen)
             request.match_count = 0;
         }
     }
-    request.attributes.mtime_ns = updated_time(fs, put->at_ns, stored->mtime_ns);
+    request.attributes.mtime_ns = keeps_mtime(put->update)
+                                      ? stored->mtime_ns
+                                      : updated_time(fs, put->at_ns, stored->mtime_ns);
     request.attributes.ctime_ns = updated_time(fs, put->at_ns, stored->ctime_ns);
+    put->update->stored_ns = request.attributes.mtime_ns;
     fs_submit(fs, &request, put_on_result, put);
 }
 
@@ -210,6 +230,29 @@ static bool is_foreign(struct fs *fs, const struct seen *seen)
 {
     struct toystore_op session = fs_session(fs);
     return !session_equal(&seen->op, &session);
+}
+
+/* Returns true if no change of a name can explain the mtime in `newer`. Such a change raises the
+ * mtime to the present, or sets it back from the future, and the ctime follows or equals it. */
+static bool shows_utimes(struct fs *fs, const struct toystore_attributes *older,
+                         const struct toystore_attributes *newer)
+{
+    if (newer->ctime_ns <= older->ctime_ns || newer->mtime_ns == older->mtime_ns)
+        return false;
+    return newer->mtime_ns > newer->ctime_ns || newer->mtime_ns < newer->ctime_ns - FUTURE_NS ||
+           (newer->mtime_ns < older->mtime_ns && !is_future(fs, older->mtime_ns));
+}
+
+/* Notes the time of another mount's utimes, if `seen` has one that the cached version lacks. The
+ * mtime is cached at once, so that the same call is not noted again after a later change. */
+static void note_foreign_utimes(struct inode *directory, const struct seen *seen)
+{
+    struct fs *fs = directory->fs;
+    if (!is_foreign(fs, seen) || !shows_utimes(fs, &directory->seen.attributes, &seen->attributes))
+        return;
+    int64_t now_ns = fs_wall_ns(fs), ctime_ns = seen->attributes.ctime_ns;
+    directory->foreign_utimes_ns = ctime_ns < now_ns ? ctime_ns : now_ns;
+    directory->seen.attributes.mtime_ns = seen->attributes.mtime_ns;
 }
 
 /* Returns true if another mount has changed the record since the update was scheduled. Its times
@@ -234,6 +277,9 @@ static void put_on_record(void *arg, int error, const struct seen *seen)
         put_search(put);
         return;
     }
+    struct inode *inode = directory_at(fs, blob_slice(update->key));
+    if (inode != NULL)
+        note_foreign_utimes(inode, seen);
     const struct toystore_attributes *stored = &seen->attributes;
     if (needs_new_time(update, seen))
         update->at_ns = time_after_record(fs, update->at_ns + 1, stored);
@@ -245,7 +291,6 @@ static void put_on_record(void *arg, int error, const struct seen *seen)
         update_schedule(update);
     }
     put->read_mtime_ns = stored->mtime_ns;
-    update->stored_ns = put->at_ns;
     put_send(put, seen);
 }
 
@@ -284,6 +329,8 @@ void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
 {
     struct times_update *update = update_get_or_create(fs, directory);
     update_schedule(update);
+    if (at_ns > update->changed_ns)
+        update->changed_ns = at_ns;
     if (known != NULL)
         at_ns = time_after_record(fs, at_ns, known);
     at_ns = time_after(fs, at_ns, update->stored_ns);
@@ -303,6 +350,8 @@ void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
 void dir_times_on_version(struct inode *directory, const struct seen *seen)
 {
     const struct toystore_op *cached = &directory->seen.op;
+    if (!op_none(cached) || directory == directory->fs->root)
+        note_foreign_utimes(directory, seen);
     if (op_none(cached) || op_equal(cached, &seen->op) || !is_foreign(directory->fs, seen))
         return;
     struct times_update *update = map_get(&directory->fs->inodes->touched, inode_prefix(directory));

@@ -111,8 +111,9 @@ struct inode {
     unsigned mappers;     /* those among them that allow a writable mapping */
     unsigned dropping;    /* page cache invalidations in progress */
     struct kernel_copy kernel;
-    struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
-    int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
+    struct page_diff *twins;   /* copies of the kernel's pages; NULL: none are kept */
+    int64_t times_set_ns;      /* when a directory's times were set; earlier changes are ignored */
+    int64_t foreign_utimes_ns; /* when another mount last set a directory's mtime; 0: unknown */
     enum control control;
     unsigned report_opens;     /* handles that have a text of this control file */
     uint64_t moment_us;        /* CONTROL_SNAPSHOT: the snapshot's time */
@@ -457,6 +458,8 @@ void dir_times_on_version(struct inode *directory, const struct seen *seen);
 void dir_times_on_listing(struct inode *directory, uint32_t thread);
 /* Returns the stored time `known_ns`, adjusted for a pending local update. */
 int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns);
+/* Likewise for the mtime, which stays if another mount has set it since the last local change. */
+int64_t dir_times_effective_mtime(struct fs *fs, struct slice directory, int64_t known_ns);
 /* Discards the pending update, because a program sets the times explicitly. Calls `done` when no
  * put of the times is in flight, possibly synchronously. */
 void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),

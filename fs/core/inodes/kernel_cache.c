@@ -67,7 +67,7 @@ void inode_stat(const struct inode *inode, struct stat *attr)
         access ? &access->attributes : &inode->seen.attributes;
     int64_t mtime_ns = from->mtime_ns, ctime_ns = from->ctime_ns;
     if (S_ISDIR(from->mode) && !inode_is_unlinked(inode)) {
-        mtime_ns = dir_times_effective(inode->fs, inode_prefix(inode), mtime_ns);
+        mtime_ns = dir_times_effective_mtime(inode->fs, inode_prefix(inode), mtime_ns);
         ctime_ns = dir_times_effective(inode->fs, inode_prefix(inode), ctime_ns);
     }
     if (inode->fs->config.exports && has_untimed_changes(inode))

@@ -25,7 +25,8 @@ void parent_changed(struct fs *fs, struct slice key, int64_t at_ns)
 {
     struct slice directory = key_parent_of(key);
     const struct inode *inode = directory_at(fs, directory);
-    if (inode == NULL || at_ns > inode->times_set_ns)
+    /* A time that is still ahead was noted before the clock was set back. */
+    if (inode == NULL || at_ns > inode->times_set_ns || inode->times_set_ns > fs_wall_ns(fs))
         dir_times_update(fs, directory, at_ns, inode ? &inode->seen.attributes : NULL);
     unsynced_note(fs, key);
 }

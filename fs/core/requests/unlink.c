@@ -62,7 +62,7 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
     struct toystore_attributes *attributes = &inode->seen.attributes;
     if (seen->kind == TOYSTORE_DIRECTORY) { /* a new one of that name has times of its own */
         struct slice prefix = inode_prefix(inode);
-        attributes->mtime_ns = dir_times_effective(fs, prefix, attributes->mtime_ns);
+        attributes->mtime_ns = dir_times_effective_mtime(fs, prefix, attributes->mtime_ns);
         attributes->ctime_ns = dir_times_effective(fs, prefix, attributes->ctime_ns);
         inode->removed = true;
     }

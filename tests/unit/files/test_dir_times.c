@@ -1,5 +1,5 @@
 /* A directory's ctime changes after each change of its names, whatever the mounts' clocks say. An
- * NFS client keeps a listing until then. */
+ * NFS client keeps a listing until then. Its mtime is that of the last change or utimes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -303,6 +303,125 @@ static void with_one_put_at_a_time_in_a_slow_cluster(void **state)
     assert_int_equal(ctime_ns(other, lookup(other, "d")), shown_ns);
 }
 
+static int64_t mtime_ns(struct fs *fs, uint64_t node)
+{
+    fs_getattr(fs, node, 0, keep, NULL);
+    assert_int_equal(ended(), 0);
+    return last.answer.attr.st_mtim.tv_sec * SECOND_NS + last.answer.attr.st_mtim.tv_nsec;
+}
+
+static void set_mtime(struct fs *fs, uint64_t node, int64_t at_ns)
+{
+    struct stat attr = {.st_mtim = {.tv_sec = at_ns / SECOND_NS, .tv_nsec = at_ns % SECOND_NS}};
+    fs_setattr(fs, node, 0, &attr, FS_SET_MTIME, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+}
+
+/* Expects both mounts to show the mtime of "d" as `at_ns`, when all updates have been put. */
+static void expect_mtime(int64_t at_ns)
+{
+    pass_ms(2000);
+    assert_int_equal(mtime_ns(exported, lookup(exported, "d")), at_ns);
+    assert_int_equal(mtime_ns(other, lookup(other, "d")), at_ns);
+}
+
+/* From the present. The fourth is recent, but lowers the mtime that the third has set. */
+static const int64_t utimes_offsets_s[] = {-86400, -3600, 5, -20, 86400};
+
+static void a_pending_update_keeps_a_later_utimes(void **state)
+{
+    (void)state;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    char name[] = "a";
+    for (int looks = 0; looks < 2; looks++)
+        for (size_t i = 0; i < sizeof utimes_offsets_s / sizeof utimes_offsets_s[0]; i++) {
+            pass_ms(10000);
+            mtime_ns(exported, node);
+            make_directory(exported, node, name);
+            name[0]++;
+            pass_ms(100);
+            int64_t at_ns = wall_ns(NULL) + utimes_offsets_s[i] * SECOND_NS;
+            set_mtime(other, directory, at_ns);
+            int64_t listed_ns = ctime_ns(other, directory);
+            pass_ms(FRESH_MS);
+            if (looks)
+                assert_int_equal(mtime_ns(exported, node), at_ns);
+            expect_mtime(at_ns);
+            assert_int_not_equal(ctime_ns(other, directory), listed_ns);
+        }
+}
+
+static void a_late_publication_keeps_a_later_utimes(void **state)
+{
+    (void)state;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    fs_create(exported, node, "empty", 0644, O_WRONLY, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    uint64_t handle = last.answer.handle;
+    pass_ms(10);
+    set_mtime(other, directory, SECOND_NS);
+    pass_ms(FRESH_MS);
+    assert_int_equal(mtime_ns(exported, node), SECOND_NS);
+    expect_mtime(SECOND_NS);
+    release(exported, handle);
+}
+
+/* Makes a directory in "d" with `exported`, and expects that change to decide the mtime. */
+static void expect_mtime_of_change(uint64_t node, const char *name)
+{
+    int64_t made_ns = wall_ns(&exported_session);
+    make_directory(exported, node, name);
+    pass_ms(2000);
+    assert_in_range(mtime_ns(exported, node), made_ns, made_ns + 20 * SECOND_NS);
+    expect_mtime(mtime_ns(exported, node));
+}
+
+/* `exported` reads the utimes before its change or only after it, with a right or a slow clock. */
+static void a_change_replaces_an_earlier_utimes(void **state)
+{
+    (void)state;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    set_mtime(other, directory, SECOND_NS);
+    pass_ms(1);
+    expect_mtime_of_change(node, "unseen");
+
+    ahead_ns = -10 * SECOND_NS;
+    make_directory(exported, node, "pending");
+    pass_ms(100);
+    set_mtime(other, directory, SECOND_NS);
+    pass_ms(FRESH_MS);
+    assert_int_equal(mtime_ns(exported, node), SECOND_NS);
+    expect_mtime_of_change(node, "seen");
+}
+
+static void a_change_replaces_a_utimes_after_a_clock_step(void **state)
+{
+    (void)state;
+    uint64_t node = lookup(exported, "d");
+    struct fs *setters[] = {other, exported};
+    for (size_t i = 0; i < 2; i++) {
+        set_mtime(setters[i], lookup(setters[i], "d"), SECOND_NS);
+        expect_mtime(SECOND_NS);
+        ahead_ns -= 3600 * SECOND_NS;
+        expect_mtime_of_change(node, (char[]){(char)('a' + i), 0});
+    }
+}
+
+/* The stored mtime is new, and differs from the ctime, as it would after a utimes. */
+static void a_change_and_a_chmod_are_no_utimes(void **state)
+{
+    (void)state;
+    uint64_t directory = lookup(other, "d"), node = lookup(exported, "d");
+    make_directory(other, directory, "first");
+    pass_ms(100);
+    int64_t made_ns = wall_ns(NULL);
+    make_directory(exported, node, "second");
+    pass_ms(100);
+    set_mode(other, directory);
+    pass_ms(2000);
+    assert_true(mtime_ns(other, directory) >= made_ns);
+}
+
 enum { SEEDS = 2000, STEPS = 6 };
 
 /* Returns how many names of the random steps `exported` finds. */
@@ -401,6 +520,11 @@ int main(void)
                                        TEST(not_without_a_change),
                                        TEST(not_for_a_publication),
                                        TEST(with_one_put_at_a_time_in_a_slow_cluster),
+                                       TEST(a_pending_update_keeps_a_later_utimes),
+                                       TEST(a_late_publication_keeps_a_later_utimes),
+                                       TEST(a_change_replaces_an_earlier_utimes),
+                                       TEST(a_change_replaces_a_utimes_after_a_clock_step),
+                                       TEST(a_change_and_a_chmod_are_no_utimes),
                                        TEST(in_random_sequences)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
