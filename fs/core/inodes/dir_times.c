@@ -39,7 +39,8 @@ struct times_put {
     struct times_update *update;
     struct blob *key;        /* of the record */
     struct toystore_op file; /* the directory's id; none: any directory at `key` */
-    int64_t at_ns;           /* the times that were sent */
+    int64_t at_ns;           /* the update's time when the record was read */
+    int64_t mtime_ns;        /* that was sent */
     int64_t read_mtime_ns;   /* of the version that they replace */
     unsigned conflicts;
     bool has_searched; /* for the directory's new name */
@@ -110,12 +111,12 @@ int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known
                : known_ns;
 }
 
-/* Returns true if another mount has set the mtime after all changes that `update` accounts for. */
+/* Returns true if the mtime was set after all changes that `update` accounts for. */
 static bool keeps_mtime(const struct times_update *update)
 {
     const struct inode *inode = directory_at(update->fs, blob_slice(update->key));
-    return inode != NULL && update->changed_ns < inode->foreign_utimes_ns &&
-           inode->foreign_utimes_ns <= fs_wall_ns(update->fs);
+    return inode != NULL && update->changed_ns < inode->mtime_set_ns &&
+           inode->mtime_set_ns <= fs_wall_ns(update->fs);
 }
 
 int64_t dir_times_effective_mtime(struct fs *fs, struct slice directory, int64_t known_ns)
@@ -181,7 +182,7 @@ static void put_on_result(void *arg, const struct toystore_result *result)
         /* The cached attributes may be served again after the update has been freed. */
         struct toystore_attributes *cached = &inode->seen.attributes;
         if (!keeps_mtime(put->update))
-            cached->mtime_ns = updated_time(fs, put->at_ns, cached->mtime_ns);
+            cached->mtime_ns = updated_time(fs, put->mtime_ns, cached->mtime_ns);
         cached->ctime_ns = updated_time(fs, put->at_ns, cached->ctime_ns);
     }
     put_end(put);
@@ -213,7 +214,7 @@ static void put_send(struct times_put *put, const struct seen *seen)
                                       ? stored->mtime_ns
                                       : updated_time(fs, put->at_ns, stored->mtime_ns);
     request.attributes.ctime_ns = updated_time(fs, put->at_ns, stored->ctime_ns);
-    put->update->stored_ns = request.attributes.mtime_ns;
+    put->update->stored_ns = put->mtime_ns = request.attributes.mtime_ns;
     fs_submit(fs, &request, put_on_result, put);
 }
 
@@ -243,15 +244,16 @@ static bool shows_utimes(struct fs *fs, const struct toystore_attributes *older,
            (newer->mtime_ns < older->mtime_ns && !is_future(fs, older->mtime_ns));
 }
 
-/* Notes the time of another mount's utimes, if `seen` has one that the cached version lacks. The
- * mtime is cached at once, so that the same call is not noted again after a later change. */
-static void note_foreign_utimes(struct inode *directory, const struct seen *seen)
+/* Notes the time of a utimes that `seen` has and the cached version lacks. This mount may have
+ * written `seen` itself, to complete another mount's rename. The mtime is cached at once, so that
+ * the same call is not noted again after a later change. */
+static void note_utimes(struct inode *directory, const struct seen *seen)
 {
     struct fs *fs = directory->fs;
-    if (!is_foreign(fs, seen) || !shows_utimes(fs, &directory->seen.attributes, &seen->attributes))
+    if (!shows_utimes(fs, &directory->seen.attributes, &seen->attributes))
         return;
     int64_t now_ns = fs_wall_ns(fs), ctime_ns = seen->attributes.ctime_ns;
-    directory->foreign_utimes_ns = ctime_ns < now_ns ? ctime_ns : now_ns;
+    directory->mtime_set_ns = ctime_ns < now_ns ? ctime_ns : now_ns;
     directory->seen.attributes.mtime_ns = seen->attributes.mtime_ns;
 }
 
@@ -279,7 +281,7 @@ static void put_on_record(void *arg, int error, const struct seen *seen)
     }
     struct inode *inode = directory_at(fs, blob_slice(update->key));
     if (inode != NULL)
-        note_foreign_utimes(inode, seen);
+        note_utimes(inode, seen);
     const struct toystore_attributes *stored = &seen->attributes;
     if (needs_new_time(update, seen))
         update->at_ns = time_after_record(fs, update->at_ns + 1, stored);
@@ -351,7 +353,7 @@ void dir_times_on_version(struct inode *directory, const struct seen *seen)
 {
     const struct toystore_op *cached = &directory->seen.op;
     if (!op_none(cached) || directory == directory->fs->root)
-        note_foreign_utimes(directory, seen);
+        note_utimes(directory, seen);
     if (op_none(cached) || op_equal(cached, &seen->op) || !is_foreign(directory->fs, seen))
         return;
     struct times_update *update = map_get(&directory->fs->inodes->touched, inode_prefix(directory));

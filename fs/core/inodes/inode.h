@@ -111,9 +111,9 @@ struct inode {
     unsigned mappers;     /* those among them that allow a writable mapping */
     unsigned dropping;    /* page cache invalidations in progress */
     struct kernel_copy kernel;
-    struct page_diff *twins;   /* copies of the kernel's pages; NULL: none are kept */
-    int64_t times_set_ns;      /* when a directory's times were set; earlier changes are ignored */
-    int64_t foreign_utimes_ns; /* when another mount last set a directory's mtime; 0: unknown */
+    struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
+    int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
+    int64_t mtime_set_ns;    /* when any mount set its mtime, which earlier changes then keep */
     enum control control;
     unsigned report_opens;     /* handles that have a text of this control file */
     uint64_t moment_us;        /* CONTROL_SNAPSHOT: the snapshot's time */

@@ -366,6 +366,37 @@ static void a_late_publication_keeps_a_later_utimes(void **state)
     release(exported, handle);
 }
 
+static unsigned puts_to_pass;
+
+static bool is_late_put_of_other(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_PUT && store.session == other_session && puts_to_pass-- == 0;
+}
+
+/* The update finds a rename at each of its steps, and undoes or completes it. */
+static void an_update_during_a_rename_keeps_a_utimes(void **state)
+{
+    (void)state;
+    for (unsigned step = 0; step < 5; step++) {
+        end(NULL);
+        begin(NULL);
+        store.protocol = PROTOCOL_MOVES;
+        uint64_t directory = make_directory(other, FS_ROOT, "old");
+        pass_ms(1000);
+        make_directory(exported, lookup(exported, "old"), "new");
+        pass_ms(100);
+        set_mtime(other, directory, SECOND_NS);
+        puts_to_pass = step;
+        store.holds = is_late_put_of_other;
+        fs_rename(other, FS_ROOT, "old", FS_ROOT, "renamed", 0, keep, NULL);
+        pass_ms(2000);
+        let_all_go();
+        pass_ms(2000);
+        assert_int_equal(ended(), 0);
+        assert_int_equal(mtime_ns(other, lookup(other, "renamed")), SECOND_NS);
+    }
+}
+
 /* Makes a directory in "d" with `exported`, and expects that change to decide the mtime. */
 static void expect_mtime_of_change(uint64_t node, const char *name)
 {
@@ -522,6 +553,7 @@ int main(void)
                                        TEST(with_one_put_at_a_time_in_a_slow_cluster),
                                        TEST(a_pending_update_keeps_a_later_utimes),
                                        TEST(a_late_publication_keeps_a_later_utimes),
+                                       TEST(an_update_during_a_rename_keeps_a_utimes),
                                        TEST(a_change_replaces_an_earlier_utimes),
                                        TEST(a_change_replaces_a_utimes_after_a_clock_step),
                                        TEST(a_change_and_a_chmod_are_no_utimes),
