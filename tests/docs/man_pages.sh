@@ -23,19 +23,19 @@ for page in man/toystored.8 man/mount.toystore.8; do
     for option in $options config; do
         grep -qE "^\.It Fl -$option( |$)" "$page" || fail "$page: --$option is missing"
     done
-    for option in $(sed -n 's/^\.It Fl -\([a-z0-9-]*\).*/\1/p' "$page"); do
+    while read -r option; do
         [[ "$page $option" != "man/mount.toystore.8 root" ]] || continue # the mount's own
         grep -qx "$option" <<<"$options
 config" || fail "$page: there is no --$option"
-    done
+    done < <(sed -n 's/^\.It Fl -\([a-z0-9-]*\).*/\1/p' "$page")
 done
 
 for option in $options; do
     grep -q "^#$option = " fs/service/toystored.conf || fail "toystored.conf: $option is missing"
 done
-for option in $(sed -n 's/^#\([a-z0-9-]*\) = .*/\1/p' fs/service/toystored.conf); do
+while read -r option; do
     grep -qx "$option" <<<"$options" || fail "toystored.conf: there is no $option"
-done
+done < <(sed -n 's/^#\([a-z0-9-]*\) = .*/\1/p' fs/service/toystored.conf)
 
 protocol=man/toystore-protocol.7
 while IFS='|' read -r word meaning; do
@@ -43,9 +43,9 @@ while IFS='|' read -r word meaning; do
         fail "$protocol: status $word, \"$meaning\", is missing"
 done < <(sed -n 's/^STATUS([A-Z_]*, [0-9]*, "\([A-Z-]*\)", "\(.*\)")$/\1|\2/p' \
     include/toystore/status.def)
-member_methods=$(sed -n '/^## .* Methods for members only$/,/^## /p' node/PROTOCOL.md)
-for method in $(sed -n 's/^ *M([A-Z_]*, "\([A-Za-z]*\)".*/\1/p' node/wire/messages.def); do
-    grep -qE "^\.It Cm $method( |$)" $protocol || grep -qF "| \`$method\` |" <<<"$member_methods" ||
-        fail "method $method is neither in $protocol nor in node/PROTOCOL.md"
-done
+member_methods=node/protocol/methods.md
+while read -r method; do
+    grep -qE "^\.It Cm $method( |$)" $protocol || grep -qF "| \`$method\` |" $member_methods ||
+        fail "method $method is neither in $protocol nor in $member_methods"
+done < <(sed -n 's/^ *M([A-Z_]*, "\([A-Za-z]*\)".*/\1/p' node/wire/messages.def)
 [ $failures = 0 ]

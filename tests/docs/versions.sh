@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# versions.sh SOURCE: the table in PROTOCOL 8 says which protocol version allows what, as allows.def does.
+# versions.sh SOURCE: the table in protocol/versions.md#features-by-version says which protocol version allows what,
+# as allows.def does.
 # The upgrade guide names the current release and its protocol version, and has the texts that the tests of old scripts cite.
 # No other page of the manual names a protocol version.
 cd "$1" || exit 1
@@ -17,6 +18,9 @@ guide=$(tr -s ' \n' ' ' <man/upgrade.md)
 while read -r text; do
     [[ $guide == *"$text"* ]] || { echo "man/upgrade.md lacks this text of accepted.txt: $text" && exit 1; }
 done < <(grep '^ ' tests/system/upgrade/old_scripts/accepted.txt)
-table=$(sed -n '/^| version | allows |$/,/^$/s/^| \([0-9]*\) | \(.*\) |$/\1 \2/p' node/PROTOCOL.md | grep -v '^1 ')
-defined=$(sed -n 's/^ALLOWS([A-Z_]*, \([0-9]*\), "\(.*\)")$/\1 \2/p' node/wire/allows.def)
+# A description may end with a reference in parentheses, which is a link only in the table.
+without_reference() { sed -E 's/ \((\[|section |protocol\/).*\)$//'; }
+table=$(sed -n '/^| version | allows |$/,/^$/s/^| \([0-9]*\) | \(.*\) |$/\1 \2/p' node/protocol/versions.md |
+    grep -v '^1 ' | without_reference)
+defined=$(sed -n 's/^ALLOWS([A-Z_]*, \([0-9]*\), "\(.*\)")$/\1 \2/p' node/wire/allows.def | without_reference)
 [ -n "$defined" ] && diff <(echo "$defined") <(echo "$table")
