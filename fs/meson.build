@@ -127,7 +127,18 @@ fs_lib = static_library('toystore_fs', fs_sources, include_directories: include,
   link_with: [rules_lib, wire_lib, base_lib], dependencies: jansson, pic: true)
 
 # The embedding API: the programs link it statically, others find libtoystore.so.
-node_lib = static_library('node', node_sources, files('core/store/backend_node.c'), include_directories: include,
+embed_sources = files(
+  'embed/backend_node.c',
+  'embed/libtoystore.c',
+  'embed/node_facts.c',
+  'embed/node_leftovers.c',
+  'embed/node_load.c',
+  'embed/node_offload.c',
+  'embed/requests.c',
+  'embed/secret_file.c',
+  'embed/trusted_clock_keeper.c',
+  )
+node_lib = static_library('node', startup_sources, embed_sources, include_directories: include,
   link_with: [fs_lib, io_lib, options_lib, core_lib, rules_lib, store_lib, wire_lib, base_lib],
   dependencies: [threads], pic: true)
 node_libs = [node_lib, fs_lib, io_lib, secret_lib, options_lib, store_lib, core_lib, rules_lib, wire_lib,
@@ -135,16 +146,16 @@ node_libs = [node_lib, fs_lib, io_lib, secret_lib, options_lib, store_lib, core_
 node_deps = [zstd, isal, uv, openssl, rocksdb, xxhash, jansson, threads]
 toystore_so = shared_library('toystore', link_whole: node_libs, dependencies: node_deps, install: true,
   version: meson.project_version(), soversion: '0',
-  link_args: '-Wl,--version-script=' + meson.project_source_root() / 'node/libtoystore.map',
-  link_depends: toystore_map)
+  link_args: '-Wl,--version-script=' + meson.project_source_root() / 'fs/embed/libtoystore.map',
+  link_depends: files('embed/libtoystore.map'))
 
 subdir('verdict')
 subdir('http')
 subdir('s3')
 
-# In this directory, since it serves files.
-toystored = executable('toystored', toystored_sources, include_directories: include,
-  link_with: http_libs + node_libs, dependencies: http_deps + node_deps, install: true,
+toystored_sources = files('daemon/toystored.c') + service_sources + process_sources
+toystored = executable('toystored', toystored_sources,
+  include_directories: include, link_with: http_libs + node_libs, dependencies: http_deps + node_deps, install: true,
   install_dir: get_option('sbindir'))
 
 # What the mount needs to know of the kernel, without libfuse.

@@ -407,6 +407,14 @@ core_names = [
   'core/collect/collect_batch.c',
   'core/collect/collect_drop.c',
   'core/collect/collect_serve.c',
+  'core/merge/merge_copy.c',
+  'core/merge/merge_cycle.c',
+  'core/merge/merge_directory.c',
+  'core/merge/merge_receipt.c',
+  'core/merge/merge_record.c',
+  'core/merge/merge_revive.c',
+  'core/merge/merge_sibling.c',
+  'core/merge/merge_tasks.c',
   'core/report/corrupt_files.c',
   'core/report/devices.c',
   'core/report/health.c',
@@ -414,14 +422,6 @@ core_names = [
   'core/report/health_devices.c',
   'core/report/gap_log.c',
   'core/report/displaced.c',
-  'core/report/merge_copy.c',
-  'core/report/merge_cycle.c',
-  'core/report/merge_directory.c',
-  'core/report/merge_receipt.c',
-  'core/report/merge_record.c',
-  'core/report/merge_revive.c',
-  'core/report/merge_sibling.c',
-  'core/report/merge_tasks.c',
   'core/report/lost_data.c',
   'core/report/torn_file.c',
   'core/report/torn_names.c',
@@ -548,33 +548,25 @@ temporary_file_source = files('io/temporary_file.c') # the command line has it t
 io_lib = static_library('io', io_sources, disks_sources, temporary_file_source,
   include_directories: include, link_with: [core_lib, secret_lib, store_lib, base_lib],
   dependencies: [uv, threads], pic: true)
-options_lib = static_library('options', 'options.c', 'options_warn.c', 'mistyped.c',
+options_lib = static_library('options', 'options/options.c', 'options/options_warn.c', 'options/mistyped.c',
   include_directories: include, link_with: base_lib, pic: true)
 
 # A library of its own, so that a new commit relinks only the programs that show the version.
-release_lib = static_library('release', vcs_tag(command: [find_program('release'), 'program'],
-  input: 'release.c.in', output: 'release.c'), include_directories: include, pic: true)
+release_lib = static_library('release', vcs_tag(command: [find_program('system/release'), 'program'],
+  input: 'system/release.c.in', output: 'release.c'), include_directories: include, pic: true)
 
 # The command line links these too.
-trusted_path_source = files('trusted_path.c')
-node_client_sources = files('host.c', 'spool.c', 'state_directory.c') + trusted_path_source
-# The embedding API: fs/meson.build makes it, since it has the file layer in it.
-node_sources = node_client_sources + files(
-  'directory.c',
-  'unmounted.c',
-  'libtoystore.c',
-  'requests.c',
-  'node.c',
-  'node_facts.c',
-  'node_leftovers.c',
-  'node_load.c',
-  'node_offload.c',
-  'hold_file.c',
-  'secret_file.c',
+trusted_path_source = files('system/trusted_path.c')
+node_client_sources = files('startup/host.c', 'system/spool.c', 'system/state_directory.c') + trusted_path_source
+# The library that embeds a node has these, and the programs have the others; see fs/meson.build.
+startup_sources = node_client_sources + files(
+  'startup/directory.c',
+  'startup/hold_file.c',
+  'startup/node.c',
+  'startup/unmounted.c',
   )
-process_sources = files('memory_trim.c', 'oom_score.c')
-toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c') + process_sources
-toystore_map = files('libtoystore.map')
+process_sources = files('system/memory_trim.c', 'system/oom_score.c')
+service_sources = files('startup/host_watch.c', 'system/sd_notify.c')
 install_headers('../include/toystore/options.def', '../include/toystore/status.def',
   '../include/toystore/store.h', '../include/toystore/toystore.h', subdir: 'toystore')
 import('pkgconfig').generate(name: 'toystore', filebase: 'toystore',

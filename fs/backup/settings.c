@@ -1,9 +1,9 @@
 /* The quotas and classes of a cluster; see settings.h. */
 #include "backup/settings.h"
 
-#include "client/directory.h"
-#include "client/classes.h"
-#include "client/quotas.h"
+#include "client/files/directory.h"
+#include "client/settings/classes.h"
+#include "client/settings/quotas.h"
 
 #include "rules/key.h"
 #include "vfs/pax.h"

@@ -2,8 +2,8 @@
 #ifndef TOYSTORE_FS_BACKUP_SETTINGS_H
 #define TOYSTORE_FS_BACKUP_SETTINGS_H
 
-#include "backup/label.h"
-#include "client/store_io.h"
+#include "backup/format/label.h"
+#include "client/files/store_io.h"
 
 struct settings {
     struct map by_file; /* FILEID -> struct directory_settings */

@@ -2,8 +2,8 @@
 #include "buckets/bucket.h"
 
 #include "base/utf8.h"
-#include "client/file_extents.h"
-#include "client/forgotten_version.h"
+#include "client/files/file_extents.h"
+#include "client/files/forgotten_version.h"
 #include "client/client.h"
 #include "fs/core/store/keys.h"
 #include "rules/annex.h"

@@ -7,7 +7,7 @@
 #define TOYSTORE_FS_BUCKETS_BUCKET_H
 
 #include "buckets/saved_key.h"
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 
 /* An open S3 bucket. Starts zeroed, except for `io`, `node` and `path`, which are borrowed. */
 struct bucket {

@@ -1,7 +1,7 @@
 /* Public buckets; see public.h. */
 #include "buckets/public.h"
 
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 #include "tree/paths.h"
 #include "fs/core/store/bucket_name.h"
 #include "s3/bucket/policy.h"

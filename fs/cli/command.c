@@ -2,11 +2,11 @@
  * before a node is contacted. An option that the command would ignore is such an error. */
 #include "cli/command.h"
 
-#include "client/dial.h"
+#include "client/connection/dial.h"
 #include "cli/snapshot_time.h"
 #include "cli/suspicious.h"
-#include "mistyped.h"
-#include "release.h"
+#include "options/mistyped.h"
+#include "system/release.h"
 
 #include <getopt.h>
 #include <limits.h>

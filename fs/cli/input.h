@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_CLI_INPUT_H
 #define TOYSTORE_FS_CLI_INPUT_H
 
-#include "client/remote.h"
+#include "client/connection/remote.h"
 
 struct input {
     struct remote *remote;

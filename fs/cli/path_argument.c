@@ -2,7 +2,7 @@
  * and so is one that cannot be checked. */
 #include "cli/path_argument.h"
 
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "cli/default_mount.h"
 #include "cli/parse/path.h"
 #include "rules/key.h"

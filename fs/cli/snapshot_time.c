@@ -2,7 +2,7 @@
 #include "cli/snapshot_time.h"
 
 #include "base/utf8.h"
-#include "client/snapshot_settings.h"
+#include "client/settings/snapshot_settings.h"
 #include "cli/parse/when.h"
 #include "fs/core/store/report_decode.h"
 

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLI_SNAPSHOT_TIME_H
 
 #include "cli/cli.h"
-#include "client/snapshots.h"
+#include "client/settings/snapshots.h"
 
 /* Switches the remote to the snapshot that `word` selects: a name, or a time or age as in
  * parse/when.h. Unless the word is that snapshot's name or exact time, standard error names the

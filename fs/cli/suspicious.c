@@ -4,7 +4,7 @@
 
 #include "cli/snapshot_time.h"
 #include "client/size.h"
-#include "mistyped.h"
+#include "options/mistyped.h"
 #include "rules/schedule.h"
 
 #include <unistd.h>

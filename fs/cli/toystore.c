@@ -2,7 +2,7 @@
 #include "base/output.h"
 #include "cli/columns.h"
 #include "cli/command.h"
-#include "client/leftovers.h"
+#include "client/connection/leftovers.h"
 #include "cli/snapshot_time.h"
 #include "client/waiting.h"
 #include "cli/path_argument.h"

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CLI_USAGE_H
 #define TOYSTORE_FS_CLI_USAGE_H
 
-#include "client/quota_usage.h"
+#include "client/settings/quota_usage.h"
 #include "wire/report_codec.h"
 
 /* A quota without a usage: its first count has not ended, or else its counter does not answer. */

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_WATCH_H
 #define TOYSTORE_FS_WATCH_H
 
-#include "client/health.h"
+#include "client/health/health.h"
 
 #include <time.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 
 #include "cli/parse/path.h"
 #include "cli/snapshot_time.h"
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "fs/core/store/report_decode.h"
 #include "rules/key.h"
 

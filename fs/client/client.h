@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLIENT_CLIENT_H
 
 #include "base/quote.h"
-#include "client/remote.h"
+#include "client/connection/remote.h"
 
 enum {
     EXIT_DONE = 0,

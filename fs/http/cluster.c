@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/quote.h"
 #include "rules/key.h"
-#include "fs/core/store/backend_node.h"
+#include "embed/backend_node.h"
 
 #include <jansson.h>
 #include <stdlib.h>

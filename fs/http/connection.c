@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "http/escape.h"
 #include "http/headers.h"
-#include "node_offload.h"
+#include "embed/node_offload.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -3,7 +3,7 @@
 #include "http/fields.h"
 
 #include "base/bulk.h"
-#include "node_offload.h"
+#include "embed/node_offload.h"
 #include "rules/key.h"
 
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "http/listener.h"
 #include "http/snapshot_view.h"
 #include "http/vfs_pool.h"
-#include "options.h"
+#include "options/options.h"
 #include "secret/secrets.h"
 
 #include <arpa/inet.h>

@@ -3,7 +3,7 @@
 #include "http/metrics.h"
 #include "base/quote.h"
 #include "base/utf8.h"
-#include "node_load.h"
+#include "embed/node_load.h"
 
 #include "http/cluster.h"
 #include "http/headers.h"

@@ -3,7 +3,7 @@
  * check, at most once per second. */
 #include "http/exchange.h"
 
-#include "node_thread.h"
+#include "embed/node_thread.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "http/vfs_pool.h"
 
-#include "fs/core/store/backend_node.h"
+#include "embed/backend_node.h"
 
 enum { QUORUM_TIMEOUT_MS = 5000 };
 

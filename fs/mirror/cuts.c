@@ -1,8 +1,8 @@
 /* The named snapshots of a mirror; see cuts.h. */
 #include "mirror/cuts.h"
 
-#include "client/snapshot_settings.h"
-#include "client/snapshots.h"
+#include "client/settings/snapshot_settings.h"
+#include "client/settings/snapshots.h"
 #include "mirror/receive/receiver_lock.h"
 
 #include <stdlib.h>

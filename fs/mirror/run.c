@@ -4,8 +4,8 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/text.h"
-#include "client/job_record.h"
-#include "client/snapshot_settings.h"
+#include "client/settings/job_record.h"
+#include "client/settings/snapshot_settings.h"
 #include "fs/core/store/report_decode.h"
 
 #include <signal.h>

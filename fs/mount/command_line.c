@@ -3,8 +3,8 @@
  * tell them apart. */
 #include "mount/command_line.h"
 
-#include "mistyped.h"
-#include "release.h"
+#include "options/mistyped.h"
+#include "system/release.h"
 
 #include <stdio.h>
 #include <stdlib.h>

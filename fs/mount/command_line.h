@@ -7,7 +7,7 @@
 #include "mount/remount.h"
 #include "fs/core/requests/fs.h"
 
-#include "options.h"
+#include "options/options.h"
 
 enum { FUSE_OPTIONS_SIZE = 1024 };
 

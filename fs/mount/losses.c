@@ -6,9 +6,9 @@
 #include "core/delegate/delegate.h"
 #include "core/losses/losses.h"
 #include "core/state/state.h"
-#include "loss_spool.h"
-#include "node_thread.h"
-#include "trusted_path.h"
+#include "embed/loss_spool.h"
+#include "embed/node_thread.h"
+#include "system/trusted_path.h"
 
 #include <stdarg.h>
 #include <stdio.h>

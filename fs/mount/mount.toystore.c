@@ -5,7 +5,7 @@
  * then sleeps until a signal, an umount or the node ends it; what is open is published first,
  * and the HTTP and S3 servers end their requests (s3/orderly_stop.h).
  * In a handover (handover/handover.h), another process of this program takes the mount over. */
-#include "directory.h"
+#include "startup/directory.h"
 #include "mount/mount_priv.h"
 
 #include "base/output.h"
@@ -23,11 +23,11 @@
 #include "mount/supervision.h"
 
 #include "core/delegate/delegate.h"
-#include "memory_trim.h"
-#include "node_thread.h"
-#include "oom_score.h"
-#include "process.h"
-#include "trusted_path.h"
+#include "system/memory_trim.h"
+#include "embed/node_thread.h"
+#include "system/oom_score.h"
+#include "system/process.h"
+#include "system/trusted_path.h"
 
 #include <fcntl.h>
 #include <pthread.h>

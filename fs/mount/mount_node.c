@@ -2,17 +2,17 @@
  * network and then for a seed, and gives up after the mount's timeout, a refusal or a signal. */
 #include "mount/mount_priv.h"
 
-#include "fs/core/store/backend_node.h"
+#include "embed/backend_node.h"
 #include "fs/core/store/report_decode.h"
 #include "http/http.h"
 #include "mount/point.h"
 #include "s3/server.h"
 #include "tree/trash_keeper.h"
-#include "vfs/trusted_clock.h"
+#include "embed/trusted_clock_keeper.h"
 
-#include "hold_file.h"
-#include "host.h"
-#include "node_load.h"
+#include "startup/hold_file.h"
+#include "startup/host.h"
+#include "embed/node_load.h"
 #include "secret/secrets.h"
 
 #include <stdio.h>

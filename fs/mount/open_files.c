@@ -5,8 +5,8 @@
 #include "fs/core/requests/fs.h"
 
 #include "io/open_files_hook.h"
-#include "node_facts.h"
-#include "node_thread.h"
+#include "embed/node_facts.h"
+#include "embed/node_thread.h"
 
 static bool is_open(void *arg, const struct toystore_op *file)
 {

@@ -2,8 +2,8 @@
  * needs to be deleted. */
 #include "mount/point_lock.h"
 
-#include "state_directory.h"
-#include "trusted_path.h"
+#include "system/state_directory.h"
+#include "system/trusted_path.h"
 
 #include <fcntl.h>
 #include <limits.h>

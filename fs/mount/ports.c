@@ -11,7 +11,7 @@
 
 #include "base/hash.h"
 #include "fs/core/store/report_decode.h"
-#include "state_directory.h"
+#include "system/state_directory.h"
 
 #define SERVICE_CONFIG "/etc/toystore/toystored.conf"
 #define SERVICE_DATA   "/var/lib/toystore/node"

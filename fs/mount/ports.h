@@ -8,7 +8,7 @@
 
 #include <limits.h>
 
-#include "host.h"
+#include "startup/host.h"
 
 enum port_kind { PORT_RPC, PORT_GOSSIP, PORT_KINDS };
 

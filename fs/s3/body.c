@@ -4,7 +4,7 @@
 #include "s3/exchange.h"
 
 #include "base/bulk.h"
-#include "node_offload.h"
+#include "embed/node_offload.h"
 
 #include <stdlib.h>
 

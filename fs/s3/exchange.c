@@ -1,7 +1,7 @@
 /* The lifetime of an exchange, and the resources that its handler gets from it. */
 #include "s3/exchange.h"
 
-#include "node_offload.h"
+#include "embed/node_offload.h"
 #include "vfs/vfs_uploads.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* The S3 requests of this process, for the metrics page of --http. An operation appears after its
  * first request. */
 #include "http/metrics.h"
-#include "node_load.h"
+#include "embed/node_load.h"
 #include "s3/bucket/directory.h"
 #include "s3/exchange.h"
 

@@ -1,9 +1,9 @@
 /* Drains HTTP and S3 requests before a stop or a handover; see orderly_stop.h. */
 #include "s3/orderly_stop.h"
 
-#include "directory.h"
+#include "startup/directory.h"
 #include "http/http.h"
-#include "node_thread.h"
+#include "embed/node_thread.h"
 #include "s3/server.h"
 
 #include <stdio.h>

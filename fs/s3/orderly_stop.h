@@ -9,7 +9,7 @@
 #ifndef TOYSTORE_FS_S3_ORDERLY_STOP_H
 #define TOYSTORE_FS_S3_ORDERLY_STOP_H
 
-#include "node_leftovers.h"
+#include "embed/node_leftovers.h"
 
 struct orderly_stop {
     struct toystore *node;

@@ -2,8 +2,8 @@
 #include "s3/server.h"
 
 #include "core/state/state.h"
-#include "node_thread.h"
-#include "options.h"
+#include "embed/node_thread.h"
+#include "options/options.h"
 #include "s3/exchange.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object.h"

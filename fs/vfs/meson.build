@@ -8,7 +8,6 @@ fs_names += [
   'vfs/reply.c',
   'vfs/simple.c',
   'vfs/trusted_clock.c',
-  'vfs/trusted_clock_keeper.c',
   'vfs/trusted_clock_rules.c',
   'vfs/versions/change.c',
   'vfs/versions/change_files.c',

@@ -74,10 +74,4 @@ void trusted_clock_read(const struct store_face *face, trusted_clock_done_fn *do
 /* Like trusted_clock_read(), but starts the clock at the wall clock if it has not been started. */
 void trusted_clock_start(const struct store_face *face, trusted_clock_done_fn *done, void *arg);
 
-/* ---- trusted_clock_keeper.c ---- */
-
-/* Starts a timer that advances the trusted clock. Call before the node runs, or on its thread. */
-struct clock_keeper *clock_keeper_start(struct toystore *node);
-void clock_keeper_free(struct clock_keeper *keeper); /* after the node was freed; accepts NULL */
-
 #endif

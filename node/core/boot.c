@@ -35,7 +35,7 @@
 #include "core/replica/tree.h"
 #include "core/report/health.h"
 #include "core/report/lost_data.h"
-#include "core/report/merge_tasks.h"
+#include "core/merge/merge_tasks.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "core/summary.h"

@@ -39,7 +39,7 @@
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/report/displaced.h"
-#include "core/report/merge_tasks.h"
+#include "core/merge/merge_tasks.h"
 #include "core/report/health.h"
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
@@ -155,6 +155,7 @@ static const struct core_hooks hooks = {
     .forked = move_on_fork,
     .displaced = merge_tasks_on_displaced,
     .relocated = merge_tasks_on_relocated,
+    .discarded = displaced_add,
     .writes = progress_on_write,
     .advanced = swim_announce_progress,
     .snapshot = history_ask,

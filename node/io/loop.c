@@ -1,7 +1,7 @@
 /* loop: what programs run on the node's thread: posts from other threads, requests, timers and
  * descriptors of their own.
  *
- * Enters from node/libtoystore.c and the mount; leaves to the core as EVENT_CALL, and to their
+ * Enters from fs/embed/libtoystore.c and the mount; leaves to the core as EVENT_CALL, and to their
  * callbacks. */
 #include "base/clock.h"
 #include "io/driver_priv.h"

@@ -11,7 +11,7 @@
 /* In TOYSTORE_META: this node has taken part in a merge, and has not checked the store since. */
 #define META_MERGE_UNCHECKED "merge_unchecked"
 
-/* Followed by a node's id: see core/report/merge_receipt.c. */
+/* Followed by a node's id: see core/merge/merge_receipt.c. */
 #define KEY_MERGE_RECEIPTS ".toystore/config/merged-"
 
 struct fork_facts {

@@ -15,8 +15,9 @@ was_moved() { # FILE
     local name=${1##*/}
     case $1 in
     fs/core/chunks/*) set -- "fs/${1#fs/core/}" ;;
-    fs/client/*) set -- "fs/cli/${1#fs/}" ;;
-    fs/cli/cmd/* | node/io/*/* | node/core/coord/*/*) ;;
+    fs/client/connection/*) set -- "fs/cli/${1#fs/client/}" ;;
+    fs/embed/* | fs/daemon/*) set -- "node/${1#fs/}" ;;
+    fs/cli/cmd/* | node/io/*/* | node/core/coord/*/* | node/options/* | node/startup/* | node/system/*) ;;
     tests/system/mount/*) name=mount_$name ;;
     tests/system/cli/* | tests/system/cluster/* | tests/system/disk/* | tests/system/entry_points/*) ;;
     tests/system/files/* | tests/system/lib/* | tests/system/platform/* | tests/system/upgrade/*) ;;

@@ -1,7 +1,7 @@
 /* Options as words and as lines of a --config file: taken, or refused with words. */
 #include "fuzz.h"
 
-#include "options.h"
+#include "options/options.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "core/check/check.h"
 #include "core/losses/losses.h"
 #include "core/report/displaced.h"
-#include "core/report/merge_tasks.h"
+#include "core/merge/merge_tasks.h"
 #include "rules/key.h"
 #include "rules/sibling_name.h"
 #include "tree/reap.h"

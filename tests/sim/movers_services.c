@@ -1,5 +1,5 @@
-/* movers_services: what the file systems of a real process share, as in node/libtoystore.c. A mount
- * has them only with `has_services`. A command has a census and no other service.
+/* movers_services: what the file systems of a real process share, as in fs/embed/libtoystore.c. A
+ * mount has them only with `has_services`. A command has a census and no other service.
  *
  * Some services never stop their timers, so the process drops those at its end. */
 #include "sim/movers.h"

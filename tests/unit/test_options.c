@@ -1,5 +1,5 @@
 /* options: every option says what is wrong with it, by its name. */
-#include "options.h"
+#include "options/options.h"
 
 #include <errno.h>
 #include <setjmp.h>

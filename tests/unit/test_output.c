@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/base.h"
-#include "backup/checksum.h"
-#include "backup/tar_output.h"
+#include "backup/format/checksum.h"
+#include "backup/format/tar_output.h"
 
 enum { SIZE = 5 * TAR_OUTPUT_BLOCK, END_MARKER = 2 * 512 };
 

@@ -1,5 +1,5 @@
-/* The command backup: checks its arguments, and calls backup/backup.h. */
-#include "backup/backup.h"
+/* The command backup: checks its arguments, and calls backup/write/backup.h. */
+#include "backup/write/backup.h"
 #include "cli/cli.h"
 
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #include "base/hash.h"
 #include "base/output.h"
 #include "cli/cli.h"
-#include "client/change_log.h"
-#include "client/health.h"
+#include "client/settings/change_log.h"
+#include "client/health/health.h"
 #include "client/waiting.h"
 #include "cli/watch.h"
 

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CHANGE_H
 #define TOYSTORE_FS_CHANGE_H
 
-#include "client/remote.h"
+#include "client/connection/remote.h"
 
 struct change_options {
     bool force, accept_loss, no_wait;

@@ -7,8 +7,8 @@
 #include "cli/cmd/check_versions.h"
 
 #include "base/sorter.h"
-#include "client/version_walk.h"
-#include "client/walk.h"
+#include "client/walks/version_walk.h"
+#include "client/walks/walk.h"
 #include "fs/core/store/keys.h"
 #include "io/temporary_file.h"
 #include "vfs/vfs_annex.h"

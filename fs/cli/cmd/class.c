@@ -1,10 +1,10 @@
-/* The command class: lists and changes the storage classes (client/classes.h). */
+/* The command class: lists and changes the storage classes (client/settings/classes.h). */
 #include "cli/cmd/class.h"
 
 #include "cli/columns.h"
 #include "cli/json_names.h"
-#include "client/classes.h"
-#include "client/directory.h"
+#include "client/settings/classes.h"
+#include "client/files/directory.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  * and the offsets of the members' clocks, or confirms that the clocks are right. */
 #include "cli/cli.h"
 #include "cli/columns.h"
-#include "client/change_log.h"
+#include "client/settings/change_log.h"
 
 #include "base/clock.h"
 #include "base/utc.h"

@@ -2,7 +2,7 @@
  * membership (change.h) or repair it (repair.h). */
 #include "cli/cli.h"
 #include "client/trees/copy_tree.h"
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "cli/cmd/members.h"
 #include "cli/render.h"
 #include "cli/cmd/repair.h"

@@ -6,7 +6,7 @@
 #include "cli/cmd/quota.h"
 #include "cli/cmd/config_history.h"
 #include "cli/cmd/config_quorum.h"
-#include "client/snapshot_settings.h"
+#include "client/settings/snapshot_settings.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "rules/key.h"

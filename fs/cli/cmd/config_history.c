@@ -3,8 +3,8 @@
 
 #include "cli/columns.h"
 #include "client/size.h"
-#include "client/snapshot_settings.h"
-#include "mistyped.h"
+#include "client/settings/snapshot_settings.h"
+#include "options/mistyped.h"
 #include "vfs/mirror_name.h"
 
 #include <stdio.h>

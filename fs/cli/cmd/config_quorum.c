@@ -1,7 +1,7 @@
 /* config_quorum: see config_quorum.h. The node makes the change (core/move/quorum_change.h). */
 #include "cli/cmd/config_quorum.h"
 
-#include "client/change_log.h"
+#include "client/settings/change_log.h"
 #include "fs/core/store/report_decode.h"
 #include "wire/messages.h"
 #include "wire/reports.h"

@@ -4,8 +4,8 @@
  * renamed one for removed. The connection holds both snapshots, so the node releases them however
  * this process ends. A failed read stops the process (client/run_end.h) before any line is printed.
  */
-#include "client/loss_guard.h"
-#include "client/snapshot_settings.h"
+#include "client/losses/loss_guard.h"
+#include "client/settings/snapshot_settings.h"
 #include "cli/cli.h"
 #include "cli/snapshot_time.h"
 #include "cli/cmd/diff_list.h"

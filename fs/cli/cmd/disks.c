@@ -5,7 +5,7 @@
 #include "cli/cli.h"
 #include "cli/json_names.h"
 #include "client/size.h"
-#include "client/change_log.h"
+#include "client/settings/change_log.h"
 #include "client/waiting.h"
 #include "cli/render.h"
 #include "fs/core/store/report_decode.h"

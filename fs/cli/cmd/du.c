@@ -1,7 +1,7 @@
 /* The command du: disk usage of a directory and of each subdirectory, counted by the nodes. */
 #include "base/json.h"
 #include "cli/cli.h"
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "cli/usage.h"
 
 #include "cli/columns.h"

@@ -6,8 +6,8 @@
  * then leave all snapshots, under whichever name. The command waits until every storage node has
  * erased them from its disk, and otherwise says what remains. */
 #include "cli/cli.h"
-#include "client/file_version.h"
-#include "client/snapshot_settings.h"
+#include "client/files/file_version.h"
+#include "client/settings/snapshot_settings.h"
 #include "client/waiting.h"
 #include "cli/cmd/forget_clones.h"
 #include "cli/cmd/forget_garbage.h"

@@ -3,7 +3,7 @@
 
 #include "base/quote.h"
 #include "client/waiting.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "vfs/vfs_handle.h"
 #include "vfs/vfs_snapshots.h"
 #include "vfs/vfs_trash.h"

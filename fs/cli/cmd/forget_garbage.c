@@ -8,8 +8,8 @@
 #include "base/quote.h"
 #include "cli/locks/garbage.h"
 #include "cli/locks/survey.h"
-#include "client/cluster_version.h"
-#include "client/file_version.h"
+#include "client/connection/cluster_version.h"
+#include "client/files/file_version.h"
 #include "client/waiting.h"
 
 enum { POLL_MS = 500, READ_TRIES = 20 };

@@ -1,8 +1,8 @@
 /* Finds versions of a file under other paths of its directory; see forget_moved.h. */
 #include "cli/cmd/forget_moved.h"
 
-#include "client/file_version.h"
-#include "client/lookup.h"
+#include "client/files/file_version.h"
+#include "client/files/lookup.h"
 #include "rules/history_settings.h"
 #include "rules/key.h"
 #include "tree/paths.h"

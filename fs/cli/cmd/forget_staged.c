@@ -2,7 +2,7 @@
 #include "cli/cmd/forget_staged.h"
 
 #include "client/overlay/receivers.h"
-#include "client/real_path.h"
+#include "client/files/real_path.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_CLI_CMD_FORGET_STAGED_H
 #define TOYSTORE_CLI_CMD_FORGET_STAGED_H
 
-#include "client/remote.h"
+#include "client/connection/remote.h"
 
 /* Where the snapshots may have a staged version of a path. */
 struct staged_versions {

@@ -2,8 +2,8 @@
 #include "cli/cmd/forget_trash.h"
 
 #include "base/quote.h"
-#include "client/cluster_version.h"
-#include "client/trash_reading.h"
+#include "client/connection/cluster_version.h"
+#include "client/files/trash_reading.h"
 #include "client/waiting.h"
 #include "vfs/vfs_trash.h"
 

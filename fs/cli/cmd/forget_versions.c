@@ -2,9 +2,9 @@
  * deleted only if the key's list lacks it now, and its data file has no record any more. */
 #include "cli/cmd/forget_versions.h"
 
-#include "client/chunk_origins.h"
-#include "client/real_path.h"
-#include "client/version_walk.h"
+#include "client/files/chunk_origins.h"
+#include "client/files/real_path.h"
+#include "client/walks/version_walk.h"
 #include "client/waiting.h"
 #include "fs/core/store/keys.h"
 #include "rules/key.h"

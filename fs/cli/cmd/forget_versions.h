@@ -7,7 +7,7 @@
 
 #include "base/map.h"
 #include "cli/cli.h"
-#include "client/file_version.h"
+#include "client/files/file_version.h"
 #include "rules/history_settings.h"
 #include "vfs/versions/versions.h"
 

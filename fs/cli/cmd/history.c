@@ -1,10 +1,10 @@
 /* history: `toystore history` lists the snapshots, or the versions that they have of one path.
  * Piped output and JSON are released formats; a terminal also gets the time zone, the space in
  * use and the current version. */
-#include "client/file_version.h"
+#include "client/files/file_version.h"
 #include "cli/snapshot_time.h"
 #include "client/size.h"
-#include "client/snapshot_settings.h"
+#include "client/settings/snapshot_settings.h"
 #include "cli/cmd/undelete.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"

@@ -4,7 +4,7 @@
 #include "base/json.h"
 #include "cli/cli.h"
 #include "tree/paths.h"
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "cli/columns.h"
 
 #include <grp.h>

@@ -5,9 +5,9 @@
 #include "cli/json_names.h"
 #include "cli/locks/survey.h"
 #include "cli/render.h"
-#include "client/cluster_version.h"
-#include "client/lookup.h"
-#include "client/real_path.h"
+#include "client/connection/cluster_version.h"
+#include "client/files/lookup.h"
+#include "client/files/real_path.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* toystore log: lists the administrative changes, the oldest first, and says for which times the
  * list may be incomplete. */
 #include "cli/cli.h"
-#include "client/cluster_version.h"
+#include "client/connection/cluster_version.h"
 #include "cli/columns.h"
 #include "cli/parse/change_numbers.h"
 #include "client/size.h"

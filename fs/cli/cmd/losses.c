@@ -1,10 +1,10 @@
 /* toystore losses: lists the losses of acknowledged data, or acknowledges those up to a number. A
  * loss that arrives or grows after a listing has a higher number than any in that listing. */
 #include "cli/cli.h"
-#include "client/change_log.h"
-#include "client/loss_guard.h"
-#include "client/loss_pending.h"
-#include "client/loss_record.h"
+#include "client/settings/change_log.h"
+#include "client/losses/loss_guard.h"
+#include "client/losses/loss_pending.h"
+#include "client/losses/loss_record.h"
 
 #include "base/json.h"
 #include "base/output.h"

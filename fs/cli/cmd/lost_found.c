@@ -3,7 +3,7 @@
  * since. The new name follows from the FILEID, so two repairs at once agree. */
 #include "cli/cmd/lost_found.h"
 
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "fs/core/identity/identity.h"
 #include "rules/annex.h"
 #include "rules/key.h"

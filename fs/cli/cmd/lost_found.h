@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_CMD_LOST_FOUND_H
 
 #include "cli/cli.h"
-#include "client/check_call.h"
+#include "client/health/check_call.h"
 #include "tree/paths.h"
 
 /* Returns the number of findings that it has acted on, after which the report is out of date.

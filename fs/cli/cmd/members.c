@@ -6,7 +6,7 @@
 #include "base/base.h"
 #include "base/quote.h"
 #include "base/utf8.h"
-#include "client/remote.h"
+#include "client/connection/remote.h"
 #include "client/size.h"
 #include "cli/json_names.h"
 #include "cli/render.h"

@@ -1,14 +1,14 @@
-/* The command quota: shows and sets the quotas (client/quotas.h). */
+/* The command quota: shows and sets the quotas (client/settings/quotas.h). */
 #include "cli/cmd/quota.h"
 
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "cli/usage.h"
-#include "client/cluster_version.h"
-#include "client/directory.h"
-#include "client/quotas.h"
+#include "client/connection/cluster_version.h"
+#include "client/files/directory.h"
+#include "client/settings/quotas.h"
 #include "client/size.h"
-#include "mistyped.h"
+#include "options/mistyped.h"
 
 #include <stdio.h>
 #include <stdlib.h>

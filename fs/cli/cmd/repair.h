@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_REPAIR_H
 #define TOYSTORE_FS_REPAIR_H
 
-#include "client/remote.h"
+#include "client/connection/remote.h"
 
 /* How long a repair waits for a storage node that is listed as dead, or that fails its check. */
 enum { REPAIR_RETURN_S = 10 };

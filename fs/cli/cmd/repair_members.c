@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "cli/cmd/repair.h"
 #include "cli/watch.h"
-#include "client/round_call.h"
+#include "client/health/round_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

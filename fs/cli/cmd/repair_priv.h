@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 #define TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 
-#include "client/health.h"
+#include "client/health/health.h"
 #include "client/waiting.h"
 
 #include <time.h>

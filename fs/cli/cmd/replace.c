@@ -4,7 +4,7 @@
 #include "base/output.h"
 #include "base/clock.h"
 #include "cli/cli.h"
-#include "client/health.h"
+#include "client/health/health.h"
 #include "client/waiting.h"
 #include "cli/cmd/change_priv.h"
 #include "cli/watch.h"

@@ -1,5 +1,5 @@
-/* The command restore: checks its arguments, and calls backup/restore.h. */
-#include "backup/restore.h"
+/* The command restore: checks its arguments, and calls backup/restore/restore.h. */
+#include "backup/restore/restore.h"
 #include "cli/cli.h"
 #include "tree/paths.h"
 

@@ -1,8 +1,8 @@
 /* toystore resume: lets a node that has crashed recover without the nodes that are down, and waits
  * until it has. The node refuses if that could lose an fsynced write (PROTOCOL 7). */
 #include "cli/cli.h"
-#include "client/change_log.h"
-#include "client/health.h"
+#include "client/settings/change_log.h"
+#include "client/health/health.h"
 #include "client/waiting.h"
 
 #include <stdio.h>

@@ -14,9 +14,9 @@
 #include "client/interrupt.h"
 #include "client/progress.h"
 #include "client/spill.h"
-#include "client/version_walk.h"
+#include "client/walks/version_walk.h"
 #include "client/waiting.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "vfs/vfs_rewrite.h"
 
 #include <inttypes.h>

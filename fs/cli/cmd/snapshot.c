@@ -1,6 +1,6 @@
 /* toystore snapshot: takes or releases a named snapshot. */
 #include "cli/snapshot_time.h"
-#include "client/snapshot_settings.h"
+#include "client/settings/snapshot_settings.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
 #include "cli/cli.h"
-#include "client/change_log.h"
-#include "client/cluster_version.h"
-#include "client/health.h"
-#include "client/stripe.h"
+#include "client/settings/change_log.h"
+#include "client/connection/cluster_version.h"
+#include "client/health/health.h"
+#include "client/settings/stripe.h"
 #include "client/waiting.h"
 #include "cli/cmd/class.h"
 #include "cli/watch.h"

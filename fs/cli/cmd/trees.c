@@ -4,7 +4,7 @@
 #include "cli/cli.h"
 #include "cli/json_names.h"
 #include "cli/locks/garbage.h"
-#include "client/cluster_version.h"
+#include "client/connection/cluster_version.h"
 #include "client/interrupt.h"
 #include "client/trees/copy_tree.h"
 #include "client/trees/remove_tree.h"

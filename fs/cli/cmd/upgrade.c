@@ -5,7 +5,7 @@
  * node has accepted the request, the cluster completes the activation without this command. */
 #include "cli/cli.h"
 #include "cli/cmd/upgrade_print.h"
-#include "client/change_log.h"
+#include "client/settings/change_log.h"
 #include "client/waiting.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "base/output.h"
 #include "cli/cli.h"
 #include "cli/input.h"
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CLI_LOCKS_GARBAGE_H
 #define TOYSTORE_CLI_LOCKS_GARBAGE_H
 
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 #include "fs/core/open/census.h"
 
 /* Gets an item of the garbage list `list`. It may block, and must copy what it keeps. */

@@ -5,9 +5,9 @@
  * few reads for each file. Only a file without such a hint needs a search of the tree, which is
  * short unless the user has named a directory. Without a quorum, the hints are used unchecked. */
 #include "cli/locks/survey.h"
-#include "client/lookup.h"
+#include "client/files/lookup.h"
 #include "client/waiting.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "vfs/vfs_handle.h"
 
 #include <stdlib.h>

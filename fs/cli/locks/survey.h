@@ -14,8 +14,8 @@
 #define TOYSTORE_CLI_LOCKS_SURVEY_H
 
 #include "base/map.h"
-#include "client/roster.h"
-#include "client/store_io.h"
+#include "client/health/roster.h"
+#include "client/files/store_io.h"
 #include "fs/core/locks/table.h"
 #include "rules/key.h"
 #include "wire/messages.h"

@@ -3,7 +3,7 @@
 
 #include "cli/parse/redact.h"
 #include "client/client.h"
-#include "release.h"
+#include "system/release.h"
 
 #include <archive.h>
 #include <archive_entry.h>

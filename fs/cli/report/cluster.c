@@ -4,7 +4,7 @@
 #include "base/map.h"
 #include "cli/command.h"
 #include "cli/report/collect.h"
-#include "client/roster.h"
+#include "client/health/roster.h"
 #include "secret/guard.h"
 #include "fs/core/store/report_decode.h"
 

@@ -3,8 +3,8 @@
 #include "base/text.h"
 #include "cli/local_path.h"
 #include "cli/report/collect.h"
-#include "hold_file.h"
-#include "release.h"
+#include "startup/hold_file.h"
+#include "system/release.h"
 
 #include <glob.h>
 #include <limits.h>

@@ -5,7 +5,7 @@
 #define TOYSTORE_FS_CLIENT_ACCESS_PARENTS_H
 
 #include "client/access/barrier.h"
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 
 /* barriers_add() or barriers_remove_implied(). */
 typedef void barriers_change_fn(struct barriers *barriers, const struct stat *attr,

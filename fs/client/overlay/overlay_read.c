@@ -2,7 +2,7 @@
 #include "client/overlay/overlay_priv.h"
 
 #include "client/overlay/names.h"
-#include "client/trash_reading.h"
+#include "client/files/trash_reading.h"
 #include "tree/trash_job.h"
 #include "vfs/vfs_snapshots.h"
 

@@ -4,7 +4,7 @@
 #include "client/overlay/journal.h"
 #include "client/overlay/source.h"
 #include "client/overlay/names.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_install.h"

@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_FS_CLIENT_OVERLAY_RECEIVERS_H
 #define TOYSTORE_FS_CLIENT_OVERLAY_RECEIVERS_H
 
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 #include "vfs/mirror_name.h"
 
 /* The snapshot of a receiver's last confirmed cut. */

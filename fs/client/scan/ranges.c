@@ -2,7 +2,7 @@
 #include "client/scan/ranges.h"
 
 #include "base/hash.h"
-#include "client/file_extents.h"
+#include "client/files/file_extents.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>

@@ -7,12 +7,12 @@
 #define TOYSTORE_FS_CLIENT_SCAN_SCANNED_TREE_H
 
 #include "base/scratch_map.h"
-#include "client/lost_files.h"
+#include "client/losses/lost_files.h"
 #include "client/overlay/overlay.h"
 #include "client/run_end.h"
 #include "client/scan/node_cache.h"
 #include "client/spill.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "tree/scratch_buf.h"
 #include "vfs/vfs_snapshots.h"
 

@@ -1,7 +1,7 @@
 /* Cleans up after `cp` processes that have died, which no longer renew their heartbeat. */
 #include "client/trees/copy_tree.h"
 
-#include "client/trash_reading.h"
+#include "client/files/trash_reading.h"
 #include "client/waiting.h"
 #include "tree/trash_job.h"
 

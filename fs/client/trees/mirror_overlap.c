@@ -1,7 +1,7 @@
 /* Compares a tree with the directories of mirrors; see mirror_overlap.h. */
 #include "client/trees/mirror_overlap.h"
 
-#include "client/mirror_sources.h"
+#include "client/settings/mirror_sources.h"
 
 #include <stdlib.h>
 

@@ -1,10 +1,10 @@
 /* Finds mirrors and buckets in a tree that is to be removed; see removal_guards.h. */
 #include "client/trees/removal_guards.h"
 
-#include "client/snapshot_settings.h"
+#include "client/settings/snapshot_settings.h"
 #include "client/trees/mirror_overlap.h"
 #include "client/waiting.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "fs/core/store/keys.h"
 #include "rules/annex.h"
 #include "vfs/bucket_settings.h"

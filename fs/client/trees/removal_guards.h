@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_CLIENT_TREES_REMOVAL_GUARDS_H
 #define TOYSTORE_FS_CLIENT_TREES_REMOVAL_GUARDS_H
 
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 
 /* Refuses a tree that has a mirror's directory, or is in a receiver. `path` has no symbolic links.
  */

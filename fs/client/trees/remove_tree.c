@@ -5,11 +5,11 @@
  * The changes after that snapshot are in a second one, which the trash job takes. */
 #include "client/trees/remove_tree.h"
 
-#include "client/cluster_version.h"
+#include "client/connection/cluster_version.h"
 #include "client/interrupt.h"
 #include "client/progress.h"
-#include "client/snapshot_settings.h"
-#include "client/snapshots.h"
+#include "client/settings/snapshot_settings.h"
+#include "client/settings/snapshots.h"
 #include "client/trees/removal_guards.h"
 #include "client/trees/undo_snapshot.h"
 #include "client/waiting.h"

@@ -4,7 +4,7 @@
  * of its unfinished directories: after any interruption, a run with --missing does the rest. */
 #include "client/trees/undelete_priv.h"
 
-#include "client/omissions.h"
+#include "client/settings/omissions.h"
 #include "client/spill.h"
 #include "client/trees/mirror_overlap.h"
 

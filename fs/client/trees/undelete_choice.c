@@ -8,10 +8,10 @@
  * needs no comparison. undelete_count_missing() compares all snapshots, at a greater cost. */
 #include "client/trees/undelete.h"
 
-#include "client/snapshot_settings.h"
+#include "client/settings/snapshot_settings.h"
 #include "client/spill.h"
 #include "client/trees/undelete_source.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
  * because the missing name would not get the snapshot's version. */
 #include "client/trees/undelete_priv.h"
 
-#include "client/walk.h"
+#include "client/walks/walk.h"
 #include "vfs/vfs_fingerprint.h"
 
 /* One name of a file, as far as a comparison needs it. */

@@ -11,7 +11,7 @@
 #include "client/progress.h"
 #include "client/spill.h"
 #include "client/trees/undelete_source.h"
-#include "client/walk.h"
+#include "client/walks/walk.h"
 
 #include <stdlib.h>
 

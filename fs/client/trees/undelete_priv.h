@@ -3,10 +3,10 @@
 #define TOYSTORE_FS_CLIENT_TREES_UNDELETE_PRIV_H
 
 #include "base/sorter.h"
-#include "client/classes.h"
+#include "client/settings/classes.h"
 #include "client/interrupt.h"
 #include "client/progress.h"
-#include "client/quotas.h"
+#include "client/settings/quotas.h"
 #include "client/trees/undelete.h"
 #include "client/trees/undelete_source.h"
 

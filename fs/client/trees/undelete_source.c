@@ -1,8 +1,8 @@
 /* Finds a removed tree in its trash snapshot; see undelete_source.h. */
 #include "client/trees/undelete_source.h"
 
-#include "client/snapshot_settings.h"
-#include "client/snapshots.h"
+#include "client/settings/snapshot_settings.h"
+#include "client/settings/snapshots.h"
 #include "client/waiting.h"
 #include "fs/core/store/fs_priv.h"
 #include "rules/delegation.h"

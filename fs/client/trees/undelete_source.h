@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_CLIENT_TREES_UNDELETE_SOURCE_H
 #define TOYSTORE_FS_CLIENT_TREES_UNDELETE_SOURCE_H
 
-#include "client/store_io.h"
+#include "client/files/store_io.h"
 #include "rules/history_settings.h"
 
 struct undelete_source {

@@ -1,8 +1,8 @@
 /* Takes the snapshot for an undo, in as many attempts as it needs; see undo_snapshot.h. */
 #include "client/trees/undo_snapshot.h"
 
-#include "client/snapshot_settings.h"
-#include "client/snapshots.h"
+#include "client/settings/snapshot_settings.h"
+#include "client/settings/snapshots.h"
 #include "client/waiting.h"
 #include "fs/core/store/snapshot.h"
 #include "tree/trash_snapshot.h"

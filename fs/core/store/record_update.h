@@ -1,6 +1,6 @@
 /* record_update: the compare-and-swap loop for an internal record. The owner reads and edits the
  * record; this module puts the result, and has the owner start again after a conflict. Most code
- * uses it through internal_record.h, or through client/setting.h if the edit blocks. */
+ * uses it through internal_record.h, or through client/settings/setting.h if the edit blocks. */
 #ifndef TOYSTORE_FS_STORE_RECORD_UPDATE_H
 #define TOYSTORE_FS_STORE_RECORD_UPDATE_H
 

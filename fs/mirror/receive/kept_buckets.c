@@ -2,7 +2,7 @@
 #include "mirror/receive/kept_buckets.h"
 
 #include "buckets/import.h"
-#include "client/change_log.h"
+#include "client/settings/change_log.h"
 #include "mirror/bucket_io.h"
 #include "mirror/receive/comparison.h"
 #include "mirror/receive/notes.h"

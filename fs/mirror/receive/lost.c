@@ -1,8 +1,8 @@
 /* Finds the receiver's lost files; see lost.h. */
 #include "mirror/receive/lost.h"
 
-#include "client/file_extents.h"
-#include "client/loss_record.h"
+#include "client/files/file_extents.h"
+#include "client/losses/loss_record.h"
 #include "client/codec.h"
 #include "mirror/receive/notes.h"
 #include "mirror/receive/receiver_lock.h"

@@ -1,7 +1,7 @@
 /* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
 #include "base/output.h"
-#include "client/change_log.h"
-#include "client/snapshot_settings.h"
+#include "client/settings/change_log.h"
+#include "client/settings/snapshot_settings.h"
 #include "mirror/link.h"
 #include "mirror/receive/admit.h"
 #include "mirror/receive/lost.h"

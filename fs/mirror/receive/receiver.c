@@ -1,7 +1,7 @@
 /* The receiver's directory; see receiver.h. */
 #include "mirror/receive/receiver.h"
 
-#include "client/change_log.h"
+#include "client/settings/change_log.h"
 #include "client/codec.h"
 #include "client/scan/inspector.h"
 #include "mirror/receive/apply.h"

@@ -3,7 +3,7 @@
  * A small file appears complete or not at all. A large one grows as N.part, is made durable every
  * second, and is renamed when it is complete. Ranges arrive in ascending order, so the size of
  * N.part is the offset at which the next run continues. */
-#include "client/file_extents.h"
+#include "client/files/file_extents.h"
 #include "mirror/receive/stage.h"
 
 #include "mirror/receive/lost.h"

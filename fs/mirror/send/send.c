@@ -4,8 +4,8 @@
  * to be confirmed, and the one that it is sending, and the receiver has one of these two. After a
  * kill, the receiver reports which. A cut is one mirrored state of the source (cuts.h). */
 #include "client/access/parents.h"
-#include "client/loss_guard.h"
-#include "client/mirror_sources.h"
+#include "client/losses/loss_guard.h"
+#include "client/settings/mirror_sources.h"
 #include "mirror/cuts.h"
 #include "mirror/overwrite_option.h"
 #include "mirror/send/send_buckets.h"

@@ -1,7 +1,7 @@
 /* See send_guard.h. Entries are paired by path, because the receiver's tree has no FILEIDs. */
 #include "mirror/send/send_guard.h"
 
-#include "client/loss_guard.h"
+#include "client/losses/loss_guard.h"
 #include "fs/core/store/keys.h"
 #include "mirror/cuts.h"
 #include "tree/pairing.h"

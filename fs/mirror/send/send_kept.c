@@ -1,9 +1,9 @@
 /* See send_kept.h. The tree is built again breadth first, one directory at a time. */
 #include "mirror/send/send_kept.h"
 
-#include "client/loss_guard.h"
-#include "client/lost_files.h"
-#include "client/snapshot_settings.h"
+#include "client/losses/loss_guard.h"
+#include "client/losses/lost_files.h"
+#include "client/settings/snapshot_settings.h"
 #include "fs/core/store/keys.h"
 #include "tree/pairing.h"
 

@@ -3,7 +3,7 @@
  * The tree of the cut is changed before it is compared: each lost entry gives way to the receiver's
  * copy, or is left out if there is none. An entry is lost if
  *
- *   - it cannot be read because of an acknowledged loss (client/lost_files.h);
+ *   - it cannot be read because of an acknowledged loss (client/losses/lost_files.h);
  *   - only the receiver has it, and not even the source's own snapshot of the receiver's cut, which
  *     would still have a deleted file; or
  *   - the receiver's copy differs from the file in that snapshot, which has not been written since.

@@ -1,7 +1,7 @@
 /* See send_surplus.h. A key that cannot be read, in either snapshot, proves no deletion. */
 #include "mirror/send/send_surplus.h"
 
-#include "client/loss_guard.h"
+#include "client/losses/loss_guard.h"
 #include "mirror/format/buckets.h"
 #include "fs/core/store/keys.h"
 

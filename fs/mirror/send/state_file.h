@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_MIRROR_SEND_STATE_FILE_H
 
 #include "mirror/format/state.h"
-#include "trusted_path.h"
+#include "system/trusted_path.h"
 
 struct state_file {
     const char *name;           /* borrowed */

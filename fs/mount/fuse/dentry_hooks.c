@@ -6,7 +6,7 @@
 #include "mount/proc.h"
 
 #include "io/lease_hook.h"
-#include "node_thread.h"
+#include "embed/node_thread.h"
 
 #include <unistd.h>
 

@@ -7,7 +7,7 @@
 #define TOYSTORE_FS_MOUNT_FUSE_DEVICE_H
 
 #include "base/blob.h"
-#include "node_offload.h"
+#include "embed/node_offload.h"
 
 #include <pthread.h>
 #include <sys/uio.h>

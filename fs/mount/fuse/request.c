@@ -8,8 +8,8 @@
 
 #include "base/buf.h"
 #include "fs/core/store/fs_priv.h"
-#include "node_load.h"
-#include "node_waits.h"
+#include "embed/node_load.h"
+#include "embed/node_waits.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>

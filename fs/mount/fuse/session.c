@@ -15,7 +15,7 @@
 #include "mount/snapshot_fs.h"
 #include "mount/syscalls.h"
 #include "mount/notify/replay_ops.h"
-#include "fs/core/store/backend_node.h"
+#include "embed/backend_node.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -16,8 +16,8 @@
 #include "core/members/members.h"
 #include "core/retire/clean_end.h"
 #include "core/state/state.h"
-#include "node_thread.h"
-#include "oom_score.h"
+#include "embed/node_thread.h"
+#include "system/oom_score.h"
 #include "secret/secrets.h"
 
 #include <stdio.h>

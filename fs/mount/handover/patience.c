@@ -3,7 +3,7 @@
 
 #include "core/retire/retire_delay.h"
 #include "fs/core/store/report_decode.h"
-#include "node_thread.h"
+#include "embed/node_thread.h"
 #include "rules/key.h"
 
 #include <semaphore.h>

@@ -16,11 +16,11 @@
 #include "core/members/identity.h"
 #include "core/retire/retire.h"
 #include "core/version/negotiate.h"
-#include "host.h"
+#include "startup/host.h"
 #include "io/store/rocks_reopen.h"
-#include "node_thread.h"
-#include "oom_score.h"
-#include "release.h"
+#include "embed/node_thread.h"
+#include "system/oom_score.h"
+#include "system/release.h"
 #include "secret/secrets.h"
 
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 /* losses: reports each loss of acknowledged data that this process finds (PROTOCOL 18).
  *
  * A loss is *pending* until the cluster's record has it. A storage node keeps its pending losses in
- * its store; the process of a mount keeps them in a file (node/loss_spool.h). Both the pending
+ * its store; the process of a mount keeps them in a file (fs/embed/loss_spool.h). Both the pending
  * losses and the record, as this node has last read it, are health warnings. */
 #ifndef TOYSTORE_CORE_LOSSES_H
 #define TOYSTORE_CORE_LOSSES_H

@@ -1,7 +1,7 @@
 /* health: health checks, each with a message that names the remedy; see health.h. The periodic
  * check also measures this node's disk. */
 #include "core/report/health_priv.h"
-#include "core/report/merge_tasks.h"
+#include "core/merge/merge_tasks.h"
 
 #include "base/quote.h"
 #include "core/delegate/delegate.h"

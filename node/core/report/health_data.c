@@ -9,7 +9,7 @@
 #include "core/replica/tree.h"
 #include "core/report/devices.h"
 #include "core/report/displaced.h"
-#include "core/report/merge_tasks.h"
+#include "core/merge/merge_tasks.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/health_priv.h"
 #include "core/view/view.h"

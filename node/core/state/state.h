@@ -69,10 +69,12 @@ struct core_hooks {
     /* This storage node, or another, has served from such a directory: see move_on_fork(). */
     void (*forked)(struct core *core, node_id node);
     /* A merge of two histories cannot keep both versions of the key, or the key is a location
-     * record that differs between them: see core/report/merge_tasks.h. */
+     * record that differs between them: see core/merge/merge_tasks.h. */
     void (*displaced)(struct core *core, struct slice key, const struct version *winner,
                       const struct version *loser);
     void (*relocated)(struct core *core, struct slice key);
+    /* Such a merge is about to discard a version of the key: see displaced_add(). */
+    void (*discarded)(struct core *core, struct slice key);
     /* Data is about to be committed or fsynced: see progress_on_write(). */
     struct resume (*writes)(struct core *core, bool durable, struct resume resume);
     /* This node's counter of writes has advanced (core/members/progress.h). */

@@ -2,7 +2,7 @@
  * outside its bucket, and encodes to the same key again. */
 #include "fuzz.h"
 
-#include "backup/bucket_member.h"
+#include "backup/format/bucket_member.h"
 #include "mirror/format/buckets.h"
 #include "wire/pack.h"
 

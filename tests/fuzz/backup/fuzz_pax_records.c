@@ -1,10 +1,10 @@
 /* The records of pax headers: any bytes are safe to read, and what pax.h writes is read back. */
 #include "fuzz.h"
 
-#include "backup/origin.h"
+#include "backup/format/origin.h"
 #include "vfs/owned.h"
-#include "backup/pax_records.h"
-#include "backup/tar_trailer.h"
+#include "backup/format/pax_records.h"
+#include "backup/format/tar_trailer.h"
 #include "vfs/pax.h"
 
 #include <stdlib.h>

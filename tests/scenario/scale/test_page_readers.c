@@ -10,7 +10,7 @@
 #include "core/coord/coord.h"
 #include "core/losses/losses.h"
 #include "core/repair/chunk_use.h"
-#include "core/report/merge_tasks.h"
+#include "core/merge/merge_tasks.h"
 #include "core/retire/clean_end.h"
 #include "core/retire/retire_priv.h"
 #include "rules/key.h"

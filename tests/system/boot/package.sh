@@ -11,9 +11,12 @@ mkdir "$tree/fs"
 cp "$source/fs/package" "$tree/fs"
 ln -s "$source/fs/service" "$tree/fs"
 ln -s "$source"/{LICENSE,meson.build} "$tree"
-mkdir "$tree/node"
-printf '#!/bin/sh\nexec "%s/node/release" "$@"\n' "$source" >"$tree/node/release"
-chmod +x "$tree/node/release"
+# The script that prints the version is at node/release in earlier releases.
+release=node/system/release
+[ -e "$source/$release" ] || release=node/release
+mkdir -p "$tree/${release%/*}"
+printf '#!/bin/sh\nexec "%s" "$@"\n' "$source/$release" >"$tree/$release"
+chmod +x "$tree/$release"
 cat >"$tree/fs/setup.sh" <<'END'
 setup_die() { echo "$*" >&2; exit 1; }
 install_packages() { :; }

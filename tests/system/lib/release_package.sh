@@ -9,6 +9,6 @@ make_release_package() {
     release=$(basename "$(dirname "$programs")")
     mkdir "$work/old"
     ln -s "$programs"/* "$work/old"
-    git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service node/release | tar -x -C "$work/old"
+    git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service node | tar -x -C "$work/old"
     "$top/tests/system/boot/package.sh" "$work/old" "$programs" "$work/old" >"$work/package.log" 2>&1 || die "no old package"
 }

@@ -25,7 +25,7 @@ for name in /usr/share/toystore/toystored.conf "$unit" /usr/sbin/toystored /usr/
     grep -qFx ".$name" "$work/files" || fail "$name is not in the package"
 done
 grep '^\./etc/.*[^/]$' "$work/files" && fail "an upgrade would replace these files, or ask about them"
-[ "$(dpkg-deb -f "$package" Version)" = "$("$top/node/release" package)" ] || fail "the package has another version"
+[ "$(dpkg-deb -f "$package" Version)" = "$("$top/node/system/release" package)" ] || fail "the package has another version"
 
 if [ "$(awk '{sum += $3} END {print sum}' /proc/self/uid_map)" = 1 ]; then
     skip_part "only root can install the package"

@@ -51,7 +51,7 @@ prints() { # types|values COMMAND [ARGUMENT...]
 
 have_newest_format() { # DATA_DIRECTORY...
     local newest
-    newest=$(sed -n 's/.* DIRECTORY_FORMAT = \([0-9]\).*/\1/p' "$tests/../node/directory.c")
+    newest=$(sed -n 's/.* DIRECTORY_FORMAT = \([0-9]\).*/\1/p' "$tests/../node/startup/directory.c")
     [ "$(head -qn 1 "${@/%//CLUSTER}" | sort -u)" = "toystore $newest" ]
 }
 

@@ -1,9 +1,9 @@
 /* What an incremental backup copies and deletes, given its index and a scan. */
 #include "small_space.h"
 
-#include "backup/bucket_stamps.h"
-#include "backup/changes.h"
-#include "backup/index.h"
+#include "backup/write/bucket_stamps.h"
+#include "backup/write/changes.h"
+#include "backup/write/index.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
 /* The containers that backup and restore keep in a scratch space. */
 #include "small_space.h"
 
-#include "backup/bucket_backlog.h"
-#include "backup/link_origins.h"
+#include "backup/restore/bucket_backlog.h"
+#include "backup/restore/link_origins.h"
 #include "backup/path_map.h"
-#include "backup/row_join.h"
+#include "backup/write/row_join.h"
 #include "base/prng.h"
 #include "tree/paths.h"
 

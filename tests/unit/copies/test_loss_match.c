@@ -1,5 +1,5 @@
 /* Which removals of a mirror or an incremental backup a loss may explain. */
-#include "client/loss_match.h"
+#include "client/losses/loss_match.h"
 #include "client/spill.h"
 
 #include <setjmp.h>

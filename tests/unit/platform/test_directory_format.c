@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "directory.h"
+#include "startup/directory.h"
 #include "wire/messages.h"
 
 #define LABEL "toystore %u\ncluster toystore\nstore rocksdb\n"

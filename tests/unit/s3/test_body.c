@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/bulk.h"
-#include "node_offload.h"
+#include "embed/node_offload.h"
 #include "s3/exchange.h"
 
 #include "replay.h"

@@ -1,0 +1,18 @@
+/* Reads the trash list (tree/trash_list.h) for a command. */
+#ifndef TOYSTORE_FS_CLIENT_TRASH_READING_H
+#define TOYSTORE_FS_CLIENT_TRASH_READING_H
+
+#include "client/files/store_io.h"
+#include "tree/trash_list.h"
+
+/* Starts zeroed. The caller clears `reply`, from which the list borrows. */
+struct trash_reading {
+    struct reply reply;
+    struct trash_list list;
+};
+
+/* Replaces `reading` by the list as `io` shows it. Returns 0 or a negative errno, with the cause in
+ * reading->reply. */
+int trash_reading_fetch(struct store_io *io, struct trash_reading *reading);
+
+#endif

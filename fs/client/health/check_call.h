@@ -1,0 +1,31 @@
+/* Runs a check (PROTOCOL 19) at the connected node, and waits for its result. */
+#ifndef TOYSTORE_FS_CLIENT_CHECK_CALL_H
+#define TOYSTORE_FS_CLIENT_CHECK_CALL_H
+
+#include "client/connection/remote.h"
+#include "wire/messages.h"
+
+struct check_report {
+    struct arena arena;
+    struct check_summary summary; /* its `problem` also says why there is no result */
+    struct check_finding *findings;
+    size_t finding_count;
+    /* Files without a name that a silent mount may still name. They are not among the findings. */
+    struct {
+        size_t files;
+        uint64_t seconds;   /* until the last such mount has had its time to return */
+        struct slice mount; /* the name of one; may be empty */
+    } grace;
+};
+
+/* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.
+ * With `continues`, it goes on with the work of an interrupted command, and says so on standard
+ * error. Draws a progress bar on a terminal. The caller frees *ret. Returns NULL, or if `remote`
+ * was lost meanwhile, a new connection, which the caller closes. */
+struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
+                          bool continues, struct check_report *ret);
+/* Sets the report's `problem` to the loss of this connection, with its cause and remedy. */
+void check_report_lost(struct check_report *report, const struct remote *remote);
+void check_report_free(struct check_report *report);
+
+#endif

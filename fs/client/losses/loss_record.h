@@ -1,0 +1,30 @@
+/* loss_record: the cluster's record of losses, as a command reads and changes it (PROTOCOL 18). It
+ * needs only gets and puts, so it works through a node of an earlier release too. */
+#ifndef TOYSTORE_FS_CLIENT_LOSS_RECORD_H
+#define TOYSTORE_FS_CLIENT_LOSS_RECORD_H
+
+#include "client/connection/remote.h"
+#include "rules/loss_list.h"
+
+/* Each returns TOYSTORE_STOPPING if the connection is lost. `deadline_ms` is for each request, and
+ * may be 0. */
+
+/* Replaces *list with the record. Returns OK also if there is none. */
+enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
+                                      struct loss_list *list);
+/* Like loss_record_read(), for the losses that have been acknowledged, in that order. */
+enum toystore_status loss_record_read_acknowledged(struct remote *remote, unsigned deadline_ms,
+                                                   struct loss_list *list);
+/* Moves the losses up to `number` to the acknowledged ones, durably, and replaces *list with those
+ * that remain. Returns NOT_FOUND if no loss has had that number yet. */
+enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
+                                             struct loss_list *list);
+/* Adds the losses of `losses` to the record, durably. */
+enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,
+                                     const struct loss_list *losses);
+/* Delivers the losses that mounts of the cluster with this id have left on this machine. Adds those
+ * that it cannot deliver to *undelivered. Returns true if it has delivered any. */
+bool loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
+                         struct loss_list *undelivered);
+
+#endif

@@ -1,0 +1,30 @@
+/* change_log: has the node add a command's change to the log of administrative changes (PROTOCOL
+ * 21). Whatever becomes of that, the change goes ahead, and its exit status stays. */
+#ifndef TOYSTORE_FS_CLIENT_CHANGE_LOG_H
+#define TOYSTORE_FS_CLIENT_CHANGE_LOG_H
+
+#include "client/connection/remote.h"
+#include "rules/admin_list.h"
+
+struct logged_change {
+    const char *topic;
+    char text[ADMIN_TEXT_MAX + 1];
+    enum { LOGGED_NOT_BEGUN, LOGGED_ANNOUNCED, LOGGED_REFUSED } state;
+    enum toystore_status refusal;
+};
+
+/* Describes a change in the past tense. Anybody who may run commands can read the text, so it must
+ * not contain a secret. `topic` is one of those in toystore(1), and is borrowed. */
+__attribute__((format(printf, 2, 3))) struct logged_change change_describe(const char *topic,
+                                                                           const char *format, ...);
+
+/* Announces the change, unless that has been done. Call it just before the request that makes the
+ * change. If the command is killed from now on, the log lists the change with an unknown outcome.
+ * `change` may be NULL, here and below. */
+void change_log_begin(struct remote *remote, struct logged_change *change);
+/* Reports the outcome of an announced change as an exit status, and waits at most two seconds for
+ * the entry. Prints a warning if a change that was or may have been made is not in the log. Returns
+ * `exit_status`. */
+int change_log_end(struct remote *remote, struct logged_change *change, int exit_status);
+
+#endif

@@ -1,0 +1,37 @@
+/* Reads and changes the cluster's history settings (PROTOCOL 12) from the command line. Functions
+ * that fail print the cause and set client->exit_status. */
+#ifndef TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
+#define TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
+
+#include "client/client.h"
+#include "client/settings/change_log.h"
+#include "client/connection/cluster_version.h"
+#include "rules/history_edit.h"
+
+struct purge_info_list;
+
+struct stored_settings {
+    struct history_settings settings; /* with their snapshots, also under protocol version 4 */
+    struct toystore_op version;       /* zero: the cluster has no record */
+    uint64_t wall_us, clock_us;       /* the cluster's wall clock and logical clock */
+    char delay[600]; /* why the node cannot list the last minute, with the remedy; or empty */
+};
+
+/* Reads the history settings with a quorum, together with the cluster's clocks. Returns them
+ * malloc()ed, or NULL after printing the cause. */
+struct stored_settings *settings_fetch(struct store_client *client);
+/* Changes the settings, or returns false after setting client->exit_status. May run several times.
+ */
+typedef bool settings_change_fn(struct store_client *client, struct stored_settings *stored,
+                                void *arg);
+/* Reads the history settings, applies `change`, writes them back and notifies the storage nodes.
+ * Starts again after a conflict. Returns the exit status. */
+int settings_change(struct store_client *client, settings_change_fn *change, void *arg);
+/* Like settings_change(), and adds `logged` to the log of administrative changes. */
+int settings_change_logged(struct store_client *client, struct logged_change *logged,
+                           settings_change_fn *change, void *arg);
+/* Makes all storage nodes read the history settings again. Returns an entry for each node, or NULL
+ * without a message. The caller frees the list with report_free(). */
+struct purge_info_list *settings_announce(struct store_client *client);
+
+#endif
