@@ -14,7 +14,7 @@ fs_names = [
   'core/content/publish_appends.c',
   'core/content/publish_chunks.c',
   'core/content/publish_failure.c',
-  'core/content/publish_firm.c',
+  'core/content/publish_sync.c',
   'core/content/publish_name.c',
   'core/content/publish_pages.c',
   'core/content/publish_record.c',
@@ -161,7 +161,7 @@ toystored = executable('toystored', toystored_sources,
 # What the mount needs to know of the kernel, without libfuse.
 kernel_lib = static_library('toystore_kernel', files('mount/caller.c', 'mount/fuse/fuse_wire.c', 'mount/fuse/ino32.c', 'mount/mappings.c',
   'mount/fuse/dentry_cache.c', 'mount/fuse/handover_wire.c', 'mount/handover/state.c',
-  'mount/mount_table.c', 'mount/past_view.c', 'mount/snapshot_fs.c',
+  'mount/mount_table.c', 'mount/mounted_snapshot.c', 'mount/snapshot_fs.c',
   'mount/fuse/invalidate.c', 'mount/proc.c', 'mount/meminfo.c', 'mount/notify/watch_list.c', 'mount/notify/watch_scan.c'),
   include_directories: include, link_with: [fs_lib, base_lib],
   dependencies: [threads, fuse.partial_dependency(compile_args: true, includes: true)])

@@ -429,7 +429,7 @@ core_names = [
   'core/report/lost_sharing.c',
   'core/report/lost_upkeep.c',
   'core/report/health_last_check.c',
-  'core/report/rift_warnings.c',
+  'core/report/divergence_warnings.c',
   'core/report/member_versions.c',
   'core/report/paths.c',
   'core/report/report.c',

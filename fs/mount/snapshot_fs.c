@@ -13,7 +13,7 @@
  * postponed. Their inodes and views stay until then, or until the views are crowded. */
 #include "mount/snapshot_fs.h"
 #include "mount/mount_table.h"
-#include "mount/past_view.h"
+#include "mount/mounted_snapshot.h"
 #include "mount/proc.h"
 #include "fs/core/handover/handover.h"
 #include "fs/core/store/fs_priv.h"
@@ -30,10 +30,10 @@ enum { FORGETS_MAX = FS_KNOWN_MAX };
 enum { SCAN_COST = 200 };      /* and at least this many times the duration of a scan */
 
 struct entry {
-    struct past_view *view; /* NULL: the slot is free */
-    uint64_t top;           /* the node in .toystore/at */
-    struct slice name;      /* of that node, borrowed */
-    uint32_t serial;        /* see struct past_view_config */
+    struct mounted_snapshot *view; /* NULL: the slot is free */
+    uint64_t top;                  /* the node in .toystore/at */
+    struct slice name;             /* of that node, borrowed */
+    uint32_t serial;               /* see struct mounted_snapshot_config */
     uint64_t used_ns;
     bool pinned;  /* the last scan has found a working directory or a mount in it */
     bool scanned; /* no request has come since the last scan, so `pinned` is current */
@@ -50,7 +50,7 @@ struct snapshot_fs {
     struct fs_config config;
     struct fs_memory memory; /* one cache of chunks for all views */
     bool is_part, ending;
-    struct entry entries[PAST_VIEWS_MAX + 1]; /* by the number of the view, from 1 on */
+    struct entry entries[MOUNTED_SNAPSHOTS_MAX + 1]; /* by the number of the view, from 1 on */
     size_t count;
     uint32_t serial;
     unsigned device;
@@ -64,300 +64,305 @@ struct snapshot_fs {
 struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
                                     bool is_part)
 {
-    struct snapshot_fs *pasts = base_alloc(sizeof *pasts);
-    *pasts = (struct snapshot_fs){.present = present, .config = *config, .is_part = is_part};
-    fs_memory_init(&pasts->memory);
-    list_init(&pasts->forgets);
-    return pasts;
+    struct snapshot_fs *snapshots = base_alloc(sizeof *snapshots);
+    *snapshots = (struct snapshot_fs){.present = present, .config = *config, .is_part = is_part};
+    fs_memory_init(&snapshots->memory);
+    list_init(&snapshots->forgets);
+    return snapshots;
 }
 
-static uint64_t now_ns_of(const struct snapshot_fs *pasts)
+static uint64_t now_ns_of(const struct snapshot_fs *snapshots)
 {
-    return pasts->config.face.now_ns(pasts->config.face.arg);
+    return snapshots->config.face.now_ns(snapshots->config.face.arg);
 }
 
-static struct entry *entry_new(struct snapshot_fs *pasts, unsigned number, uint64_t top,
+static struct entry *entry_new(struct snapshot_fs *snapshots, unsigned number, uint64_t top,
                                uint32_t serial)
 {
-    struct entry *entry = &pasts->entries[number];
+    struct entry *entry = &snapshots->entries[number];
     *entry = (struct entry){.top = top,
-                            .name = fs_snapshot_enter(pasts->present, top),
+                            .name = fs_snapshot_enter(snapshots->present, top),
                             .serial = serial,
-                            .used_ns = now_ns_of(pasts)};
-    entry->view = past_view_new(&(struct past_view_config){.present = pasts->present,
-                                                           .config = &pasts->config,
-                                                           .memory = &pasts->memory,
-                                                           .top = top,
-                                                           .name = entry->name,
-                                                           .number = number,
-                                                           .serial = serial});
-    pasts->count++;
+                            .used_ns = now_ns_of(snapshots)};
+    entry->view =
+        mounted_snapshot_new(&(struct mounted_snapshot_config){.present = snapshots->present,
+                                                               .config = &snapshots->config,
+                                                               .memory = &snapshots->memory,
+                                                               .top = top,
+                                                               .name = entry->name,
+                                                               .number = number,
+                                                               .serial = serial});
+    snapshots->count++;
     return entry;
 }
 
-static void entry_free(struct snapshot_fs *pasts, struct entry *entry)
+static void entry_free(struct snapshot_fs *snapshots, struct entry *entry)
 {
-    past_view_free(entry->view);
-    fs_snapshot_leave(pasts->present, entry->top);
+    mounted_snapshot_free(entry->view);
+    fs_snapshot_leave(snapshots->present, entry->top);
     *entry = (struct entry){0};
-    pasts->count--;
+    snapshots->count--;
 }
 
-static void forget_now(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
+static void forget_now(struct snapshot_fs *snapshots, uint64_t node, uint64_t count)
 {
-    const struct past_view *view = pasts->entries[past_view_number(node)].view;
-    if (past_view_number(node) == 0)
-        fs_forget(pasts->present, node, count);
+    const struct mounted_snapshot *view = snapshots->entries[mounted_snapshot_number(node)].view;
+    if (mounted_snapshot_number(node) == 0)
+        fs_forget(snapshots->present, node, count);
     else if (view)
-        fs_forget(past_view_fs(view), past_view_inner_node(node), count);
+        fs_forget(mounted_snapshot_fs(view), mounted_snapshot_inner_node(node), count);
 }
 
-static void forget_postpone(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
+static void forget_postpone(struct snapshot_fs *snapshots, uint64_t node, uint64_t count)
 {
     struct postponed_forget *forget = base_alloc(sizeof *forget);
     *forget = (struct postponed_forget){.node = node, .count = count};
-    list_push_back(&pasts->forgets, &forget->link);
-    pasts->forget_count++;
+    list_push_back(&snapshots->forgets, &forget->link);
+    snapshots->forget_count++;
 }
 
 /* Applies the oldest postponed FORGETs, until at most `kept` are left. */
-static void forgets_trim(struct snapshot_fs *pasts, size_t kept)
+static void forgets_trim(struct snapshot_fs *snapshots, size_t kept)
 {
-    LIST_ITEMS (struct postponed_forget, forget, &pasts->forgets, link) {
-        if (pasts->forget_count <= kept)
+    LIST_ITEMS (struct postponed_forget, forget, &snapshots->forgets, link) {
+        if (snapshots->forget_count <= kept)
             break;
         list_remove(&forget->link);
-        pasts->forget_count--;
-        forget_now(pasts, forget->node, forget->count);
+        snapshots->forget_count--;
+        forget_now(snapshots, forget->node, forget->count);
         free(forget);
     }
 }
 
-void snapshot_fs_free(struct snapshot_fs *pasts)
+void snapshot_fs_free(struct snapshot_fs *snapshots)
 {
-    LIST_ITEMS (struct postponed_forget, forget, &pasts->forgets, link)
+    LIST_ITEMS (struct postponed_forget, forget, &snapshots->forgets, link)
         free(forget);
-    map_free(&pasts->found);
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
-        if (pasts->entries[i].view && past_view_idle(pasts->entries[i].view))
-            entry_free(pasts, &pasts->entries[i]);
-    if (pasts->count == 0) /* otherwise the node has ended first, and the process is exiting */
-        free(pasts);
+    map_free(&snapshots->found);
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++)
+        if (snapshots->entries[i].view && mounted_snapshot_idle(snapshots->entries[i].view))
+            entry_free(snapshots, &snapshots->entries[i]);
+    if (snapshots->count == 0) /* otherwise the node has ended first, and the process is exiting */
+        free(snapshots);
 }
 
 /* ---- which views are in use ---- */
 
 static void scan_on_name(void *arg, struct slice name)
 {
-    struct snapshot_fs *pasts = arg;
-    map_put(&pasts->found, name, pasts);
+    struct snapshot_fs *snapshots = arg;
+    map_put(&snapshots->found, name, snapshots);
 }
 
 /* Runs on the thread of the scans' queue. No request waits for it. */
 static void scan_run(void *arg)
 {
-    struct snapshot_fs *pasts = arg;
+    struct snapshot_fs *snapshots = arg;
     proc_allow_waiting();
-    mounts_snapshots_in_use(pasts->device, scan_on_name, pasts);
+    mounts_snapshots_in_use(snapshots->device, scan_on_name, snapshots);
 }
 
 static void scan_on_done(void *arg)
 {
-    struct snapshot_fs *pasts = arg;
-    uint64_t begun_ns = pasts->scan_begun_ns, now_ns = now_ns_of(pasts);
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
-        struct entry *entry = &pasts->entries[i];
-        entry->pinned = entry->view && map_get(&pasts->found, entry->name) != NULL;
+    struct snapshot_fs *snapshots = arg;
+    uint64_t begun_ns = snapshots->scan_begun_ns, now_ns = now_ns_of(snapshots);
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++) {
+        struct entry *entry = &snapshots->entries[i];
+        entry->pinned = entry->view && map_get(&snapshots->found, entry->name) != NULL;
         /* A chdir(2) may still be completing after our last reply. */
         entry->scanned = begun_ns > entry->used_ns + SECOND / 2;
     }
-    map_free(&pasts->found);
-    pasts->scan_begun_ns = 0;
-    pasts->next_scan_ns =
+    map_free(&snapshots->found);
+    snapshots->scan_begun_ns = 0;
+    snapshots->next_scan_ns =
         now_ns + min_u64(max_u64(SCAN_NS, (now_ns - begun_ns) * SCAN_COST), LINGER_NS / 2);
 }
 
-static bool is_open(const struct snapshot_fs *pasts, const struct entry *entry)
+static bool is_open(const struct snapshot_fs *snapshots, const struct entry *entry)
 {
-    return pasts->is_part || fs_has_open(past_view_fs(entry->view)) || !past_view_idle(entry->view);
+    return snapshots->is_part || fs_has_open(mounted_snapshot_fs(entry->view)) ||
+           !mounted_snapshot_idle(entry->view);
 }
 
-static void scan_begin(struct snapshot_fs *pasts, unsigned device, struct invalidate_queue *queue)
+static void scan_begin(struct snapshot_fs *snapshots, unsigned device,
+                       struct invalidate_queue *queue)
 {
     bool needed = false;
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
-        const struct entry *entry = &pasts->entries[i];
-        needed =
-            needed || (entry->view && !is_open(pasts, entry) && (entry->pinned || !entry->scanned));
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++) {
+        const struct entry *entry = &snapshots->entries[i];
+        needed = needed ||
+                 (entry->view && !is_open(snapshots, entry) && (entry->pinned || !entry->scanned));
     }
     if (!needed)
         return;
-    pasts->device = device;
-    pasts->scan_begun_ns = now_ns_of(pasts);
-    invalidate_call(queue, scan_run, scan_on_done, pasts);
+    snapshots->device = device;
+    snapshots->scan_begun_ns = now_ns_of(snapshots);
+    invalidate_call(queue, scan_run, scan_on_done, snapshots);
 }
 
-static void sweep_entry(struct snapshot_fs *pasts, struct entry *entry, uint64_t now_ns,
+static void sweep_entry(struct snapshot_fs *snapshots, struct entry *entry, uint64_t now_ns,
                         uint64_t idle_ns)
 {
-    if (entry->pinned || pasts->is_part || fs_has_open(past_view_fs(entry->view))) {
+    if (entry->pinned || snapshots->is_part || fs_has_open(mounted_snapshot_fs(entry->view))) {
         entry->used_ns = now_ns;
-        past_view_hold(entry->view);
+        mounted_snapshot_hold(entry->view);
         return;
     }
-    if (!entry->scanned || !past_view_idle(entry->view))
+    if (!entry->scanned || !mounted_snapshot_idle(entry->view))
         return;
     if (now_ns - entry->used_ns >= min_u64(LINGER_NS, idle_ns))
-        past_view_unhold(entry->view);
+        mounted_snapshot_unhold(entry->view);
     if (now_ns - entry->used_ns < idle_ns)
         return;
     if (!entry->evicted)
-        fs_snapshot_evict(pasts->present, entry->top);
+        fs_snapshot_evict(snapshots->present, entry->top);
     entry->evicted = true;
-    if (fs_forgotten(past_view_fs(entry->view)))
-        entry_free(pasts, entry);
+    if (fs_forgotten(mounted_snapshot_fs(entry->view)))
+        entry_free(snapshots, entry);
 }
 
-void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device, struct invalidate_queue *scans)
+void snapshot_fs_sweep(struct snapshot_fs *snapshots, unsigned device,
+                       struct invalidate_queue *scans)
 {
-    if (pasts->count == 0 || pasts->ending)
+    if (snapshots->count == 0 || snapshots->ending)
         return;
-    bool crowded = pasts->count >= VIEWS_CROWDED;
+    bool crowded = snapshots->count >= VIEWS_CROWDED;
     if (crowded)
-        forgets_trim(pasts, 0);
-    if (pasts->scan_begun_ns == 0 && (crowded || now_ns_of(pasts) >= pasts->next_scan_ns))
-        scan_begin(pasts, device, scans);
-    uint64_t idle_ns = crowded ? 0 : pasts->count >= VIEWS_MANY ? LINGER_NS : IDLE_NS;
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
-        if (pasts->entries[i].view)
-            sweep_entry(pasts, &pasts->entries[i], now_ns_of(pasts), idle_ns);
+        forgets_trim(snapshots, 0);
+    if (snapshots->scan_begun_ns == 0 &&
+        (crowded || now_ns_of(snapshots) >= snapshots->next_scan_ns))
+        scan_begin(snapshots, device, scans);
+    uint64_t idle_ns = crowded ? 0 : snapshots->count >= VIEWS_MANY ? LINGER_NS : IDLE_NS;
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++)
+        if (snapshots->entries[i].view)
+            sweep_entry(snapshots, &snapshots->entries[i], now_ns_of(snapshots), idle_ns);
 }
 
-void snapshot_fs_end(struct snapshot_fs *pasts)
+void snapshot_fs_end(struct snapshot_fs *snapshots)
 {
-    pasts->ending = true;
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
-        if (pasts->entries[i].view)
-            past_view_unhold(pasts->entries[i].view);
+    snapshots->ending = true;
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++)
+        if (snapshots->entries[i].view)
+            mounted_snapshot_unhold(snapshots->entries[i].view);
 }
 
 /* ---- requests ---- */
 
 /* Returns the entry for a node of .toystore/at, creating its view if needed. NULL: too many views
  * are in use. */
-static struct entry *entry_at(struct snapshot_fs *pasts, uint64_t top)
+static struct entry *entry_at(struct snapshot_fs *snapshots, uint64_t top)
 {
     unsigned number = 0;
-    for (unsigned i = PAST_VIEWS_MAX; i >= 1; i--) {
-        if (pasts->entries[i].view == NULL)
+    for (unsigned i = MOUNTED_SNAPSHOTS_MAX; i >= 1; i--) {
+        if (snapshots->entries[i].view == NULL)
             number = i;
-        else if (pasts->entries[i].top == top)
-            return &pasts->entries[i];
+        else if (snapshots->entries[i].top == top)
+            return &snapshots->entries[i];
     }
     if (number == 0)
         return NULL;
-    return entry_new(pasts, number, top, ++pasts->serial);
+    return entry_new(snapshots, number, top, ++snapshots->serial);
 }
 
-struct fs *snapshot_fs_present(const struct snapshot_fs *pasts)
+struct fs *snapshot_fs_present(const struct snapshot_fs *snapshots)
 {
-    return pasts->present;
+    return snapshots->present;
 }
 
 bool snapshot_fs_has(struct fs *present, uint64_t node)
 {
-    return past_view_number(node) != 0 || fs_snapshot_time(present, node) != 0;
+    return mounted_snapshot_number(node) != 0 || fs_snapshot_time(present, node) != 0;
 }
 
-struct past_view *snapshot_fs_view_of(const struct snapshot_fs *pasts, uint64_t node)
+struct mounted_snapshot *snapshot_fs_view_of(const struct snapshot_fs *snapshots, uint64_t node)
 {
-    unsigned number = past_view_number(node);
-    for (unsigned i = 1; number == 0 && i <= PAST_VIEWS_MAX; i++)
-        if (pasts->entries[i].top == node)
+    unsigned number = mounted_snapshot_number(node);
+    for (unsigned i = 1; number == 0 && i <= MOUNTED_SNAPSHOTS_MAX; i++)
+        if (snapshots->entries[i].top == node)
             number = i;
-    return pasts->entries[number].view;
+    return snapshots->entries[number].view;
 }
 
-size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes, size_t size,
+size_t snapshot_fs_enter(struct snapshot_fs *snapshots, struct ops *ops, void *bytes, size_t size,
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
 {
     uint64_t *node = protocol_node(bytes, size);
-    if (node == NULL || !snapshot_fs_has(pasts->present, *node))
+    if (node == NULL || !snapshot_fs_has(snapshots->present, *node))
         return 0;
-    unsigned number = past_view_number(*node);
+    unsigned number = mounted_snapshot_number(*node);
     if (number == 0 && protocol_access(bytes, size).wants_parent) /* that is .toystore/at */
         return 0;
-    struct entry *entry = number ? &pasts->entries[number] : entry_at(pasts, *node);
+    struct entry *entry = number ? &snapshots->entries[number] : entry_at(snapshots, *node);
     if (entry == NULL || entry->view == NULL)
         return protocol_refuse(bytes, size, entry ? ESTALE : ENFILE, ret_answer);
-    *node = number ? past_view_inner_node(*node) : FS_ROOT;
-    entry->used_ns = now_ns_of(pasts);
+    *node = number ? mounted_snapshot_inner_node(*node) : FS_ROOT;
+    entry->used_ns = now_ns_of(snapshots);
     entry->scanned = entry->evicted = false;
-    ops->fs = past_view_fs(entry->view);
+    ops->fs = mounted_snapshot_fs(entry->view);
     ops->view = entry->view;
     enum protocol_effect does = protocol_effect(bytes, size);
     if (does != PROTOCOL_READS)
         return protocol_refuse(bytes, size, does == PROTOCOL_LOCKS ? 0 : EROFS, ret_answer);
-    if (past_view_gone(entry->view) && !ops->extra.closes)
+    if (mounted_snapshot_gone(entry->view) && !ops->extra.closes)
         return protocol_refuse(bytes, size, ESTALE, ret_answer);
-    if ((ops->extra.opens || pasts->is_part) && !pasts->ending)
-        past_view_hold(entry->view);
+    if ((ops->extra.opens || snapshots->is_part) && !snapshots->ending)
+        mounted_snapshot_hold(entry->view);
     return 0;
 }
 
-void snapshot_fs_leave(struct snapshot_fs *pasts, struct ops *ops)
+void snapshot_fs_leave(struct snapshot_fs *snapshots, struct ops *ops)
 {
-    ops->fs = pasts->present;
+    ops->fs = snapshots->present;
     ops->view = NULL;
 }
 
-void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count)
+void snapshot_fs_forget(struct snapshot_fs *snapshots, uint64_t node, uint64_t count)
 {
-    if (!pasts->config.exports || node_lasts(node)) {
-        forget_now(pasts, node, count);
+    if (!snapshots->config.exports || node_lasts(node)) {
+        forget_now(snapshots, node, count);
         return;
     }
-    forget_postpone(pasts, node, count);
-    forgets_trim(pasts, FORGETS_MAX);
+    forget_postpone(snapshots, node, count);
+    forgets_trim(snapshots, FORGETS_MAX);
 }
 
 /* ---- a handover ---- */
 
-bool snapshot_fs_is_idle(const struct snapshot_fs *pasts)
+bool snapshot_fs_is_idle(const struct snapshot_fs *snapshots)
 {
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
-        if (pasts->entries[i].view && !past_view_idle(pasts->entries[i].view))
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++)
+        if (snapshots->entries[i].view && !mounted_snapshot_idle(snapshots->entries[i].view))
             return false;
     return true;
 }
 
-static void forgets_state(struct state_io *io, struct snapshot_fs *pasts)
+static void forgets_state(struct state_io *io, struct snapshot_fs *snapshots)
 {
-    size_t count = state_count(io, pasts->forget_count);
+    size_t count = state_count(io, snapshots->forget_count);
     for (size_t i = 0; state_is_read(io) && i < count; i++)
-        forget_postpone(pasts, 0, 0);
-    LIST_ITEMS (struct postponed_forget, forget, &pasts->forgets, link) {
+        forget_postpone(snapshots, 0, 0);
+    LIST_ITEMS (struct postponed_forget, forget, &snapshots->forgets, link) {
         STATE_FIELD(io, forget->node);
         STATE_FIELD(io, forget->count);
     }
 }
 
-void snapshot_fs_state(struct state_io *io, struct snapshot_fs *pasts)
+void snapshot_fs_state(struct state_io *io, struct snapshot_fs *snapshots)
 {
-    STATE_FIELD(io, pasts->serial);
-    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
-        const struct entry *entry = &pasts->entries[i];
+    STATE_FIELD(io, snapshots->serial);
+    for (unsigned i = 1; i <= MOUNTED_SNAPSHOTS_MAX; i++) {
+        const struct entry *entry = &snapshots->entries[i];
         uint64_t top = state_number(io, entry->top);
-        if (top == 0 || !state_require(io, fs_snapshot_time(pasts->present, top) != 0))
+        if (top == 0 || !state_require(io, fs_snapshot_time(snapshots->present, top) != 0))
             continue;
         struct state_group group = state_begin(io);
         uint32_t serial = (uint32_t)state_number(io, entry->serial);
         if (state_is_read(io))
-            entry_new(pasts, i, top, serial);
-        fs_handover_state(io, past_view_fs(entry->view));
+            entry_new(snapshots, i, top, serial);
+        fs_handover_state(io, mounted_snapshot_fs(entry->view));
         if (state_is_read(io))
-            fs_handover_release_unused(past_view_fs(entry->view));
+            fs_handover_release_unused(mounted_snapshot_fs(entry->view));
         state_end(io, group);
     }
-    forgets_state(io, pasts);
+    forgets_state(io, snapshots);
 }

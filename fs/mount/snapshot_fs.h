@@ -1,6 +1,6 @@
 /* The snapshots of a mount. Each entry of .toystore/at that a program enters gets a view
- * (mount/past_view.h). This module routes requests to the views, holds the snapshots that are in
- * use, and frees the views that are not. */
+ * (mount/mounted_snapshot.h). This module routes requests to the views, holds the snapshots that
+ * are in use, and frees the views that are not. */
 #ifndef TOYSTORE_FS_MOUNT_SNAPSHOT_FS_H
 #define TOYSTORE_FS_MOUNT_SNAPSHOT_FS_H
 
@@ -13,32 +13,33 @@ struct snapshot_fs;
  * is entered at all is in use for as long as the mount exists. */
 struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
                                     bool is_part);
-void snapshot_fs_free(struct snapshot_fs *pasts); /* before `present` is freed */
+void snapshot_fs_free(struct snapshot_fs *snapshots); /* before `present` is freed */
 
 /* Routes a raw FUSE request to its snapshot; call it for each request. If the request concerns a
  * snapshot, points ops->fs and ops->view at that snapshot until snapshot_fs_leave(), and translates
  * the node in the request. Returns 0, or the size of an answer to send instead: the request would
  * change the snapshot, asks for a lock, comes after the snapshot is gone, or needs one view too
  * many. */
-size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes, size_t size,
+size_t snapshot_fs_enter(struct snapshot_fs *snapshots, struct ops *ops, void *bytes, size_t size,
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
-void snapshot_fs_leave(struct snapshot_fs *pasts, struct ops *ops);
-struct fs *snapshot_fs_present(const struct snapshot_fs *pasts);
+void snapshot_fs_leave(struct snapshot_fs *snapshots, struct ops *ops);
+struct fs *snapshot_fs_present(const struct snapshot_fs *snapshots);
 bool snapshot_fs_has(struct fs *present, uint64_t node); /* the node is in a snapshot */
 /* Returns the view that has this node, or has it as its top; NULL if there is none. */
-struct past_view *snapshot_fs_view_of(const struct snapshot_fs *pasts, uint64_t node);
+struct mounted_snapshot *snapshot_fs_view_of(const struct snapshot_fs *snapshots, uint64_t node);
 /* Handles the FORGET of any node. With -o export, a node without a handle record is kept. */
-void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count);
+void snapshot_fs_forget(struct snapshot_fs *snapshots, uint64_t node, uint64_t count);
 
 /* Holds the snapshots that are in use, releases the others, and frees views that have long been
  * idle. Call this about once a second. `device` is the minor device number of the mount. The
  * thread of `scans` reads /proc, so no request may wait for that queue. */
-void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device, struct invalidate_queue *scans);
-bool snapshot_fs_is_idle(const struct snapshot_fs *pasts); /* see past_view_idle() */
+void snapshot_fs_sweep(struct snapshot_fs *snapshots, unsigned device,
+                       struct invalidate_queue *scans);
+bool snapshot_fs_is_idle(const struct snapshot_fs *snapshots); /* see mounted_snapshot_idle() */
 /* Writes the idle views for a handover, or reads them after the state of the live file system. The
  * next sweep takes their holds. */
 struct state_io;
-void snapshot_fs_state(struct state_io *io, struct snapshot_fs *pasts);
-void snapshot_fs_end(struct snapshot_fs *pasts); /* the mount ends: releases all holds */
+void snapshot_fs_state(struct state_io *io, struct snapshot_fs *snapshots);
+void snapshot_fs_end(struct snapshot_fs *snapshots); /* the mount ends: releases all holds */
 
 #endif

@@ -18,7 +18,7 @@ test('bench_scale', find_program('bash'), args: [files('scale'), '--quick'], sui
      env: {'BUILD': meson.project_build_root()})
 test('bench_mirror', find_program('bash'), args: [files('mirror'), '1000'], suite: 'system', timeout: 600,
      env: {'BUILD': meson.project_build_root()})
-test('bench_past', find_program('bash'), args: [files('past'), '1'], suite: 'system', timeout: 300,
+test('bench_snapshot_cost', find_program('bash'), args: [files('snapshot_cost'), '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
 # Every row of the table, in small: that all works, not how fast.
 test('bench', find_program('bash'), args: [files('run'), '--quick', '--on', 'one,three,secret'],

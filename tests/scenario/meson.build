@@ -32,7 +32,7 @@ foreach name : [
   'load',
   'move',
   'orphans',
-  'past',
+  'old_versions',
   'put',
   'quorum_setting',
   'restart',

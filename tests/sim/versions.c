@@ -63,8 +63,13 @@ void versions_plan(struct sim *sim)
 {
     struct plan *plan = &sim->plan;
     /* From the protocol version of each release to the newest one, unless that is the same. */
-    static const uint32_t released[] = {
-        1, 3, PROTOCOL_PAST, PROTOCOL_SEALS, PROTOCOL_AUDITS, PROTOCOL_WITNESSES, PROTOCOL_TRASH};
+    static const uint32_t released[] = {1,
+                                        3,
+                                        PROTOCOL_SNAPSHOTS,
+                                        PROTOCOL_SEALS,
+                                        PROTOCOL_AUDITS,
+                                        PROTOCOL_WITNESSES,
+                                        PROTOCOL_TRASH};
     size_t count = ARRAY_COUNT(released) - (released[ARRAY_COUNT(released) - 1] == PROTOCOL_HIGH);
     versions_new(sim, released[sim->seed / 16 % count], PROTOCOL_HIGH);
     if (sim->seed / 16 / count % 4 == 3)

@@ -17,7 +17,7 @@ shared_module('visible_close', 'lib/visible_close.c', name_prefix: 'lib', depend
   override_options: ['b_sanitize=none'])
 removed_names = executable('removed_names', 'lib/removed_names.c', include_directories: include,
   link_with: [node_libs], dependencies: [uv, openssl, rocksdb, threads])
-keep_past = executable('keep_past', 'lib/keep_past.c', include_directories: include,
+short_minutes = executable('short_minutes', 'lib/short_minutes.c', include_directories: include,
   link_with: [node_libs], dependencies: [uv, openssl, rocksdb, threads])
 
 # Programs of other versions: these files alone know which protocol versions they speak. All other objects are

@@ -51,7 +51,7 @@ unit_tests = {
   'right': [rules_lib],
   'pack': [fs_lib, wire_lib],
   'parts': [fs_lib, wire_lib],
-  'past': [rules_lib],
+  'old_versions': [rules_lib],
   'quota': [rules_lib],
   'pace': [core_lib],
   'page_trees': [rules_lib, wire_lib],

@@ -17,8 +17,8 @@ json_t *config_history_read(struct cli *cli)
     if (!cluster_version_is_known(&cli->client))
         return NULL;
     struct stored_settings *stored = settings_fetch(&cli->client);
-    bool on =
-        stored && stored->settings.minute_us != 0 && cluster_allows(&cli->client, PROTOCOL_PAST);
+    bool on = stored && stored->settings.minute_us != 0 &&
+              cluster_allows(&cli->client, PROTOCOL_SNAPSHOTS);
     json_t *value = stored != NULL ? json_string(on ? "on" : "off") : NULL;
     free(stored);
     return value;
@@ -80,7 +80,7 @@ int config_history_change(struct cli *cli, const char *word)
         client_say("history is on or off, not %s", quote_name(word));
         return EXIT_USAGE;
     }
-    if (on && !cluster_must_allow(&cli->client, PROTOCOL_PAST, "cannot turn history on"))
+    if (on && !cluster_must_allow(&cli->client, PROTOCOL_SNAPSHOTS, "cannot turn history on"))
         return cli->client.exit_status;
     struct logged_change logged = change_describe("setting", "set history to %s", word);
     int status = settings_change_logged(&cli->client, &logged, on ? turn_on : turn_off, first);

@@ -26,7 +26,7 @@ enum {
     OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
     ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
     POLL_MS = 300,
-    BURIAL_POLLS = 100, /* a file's record is deleted up to 15 s after its last name */
+    DELETION_POLLS = 100, /* a file's record is deleted up to 15 s after its last name */
     PURGES_MAX = 2,
     OBSTRUCTED_POLLS_MAX = 2000
 };
@@ -89,7 +89,7 @@ static void add(struct forget *forget, struct forgotten item)
  * that it is not taken for a file that lives on. Returns false after printing the cause. */
 static bool read_settled_record(struct cli *cli, const struct op_id *file, struct file_version *ret)
 {
-    for (unsigned polls = 0; polls < BURIAL_POLLS; polls++) {
+    for (unsigned polls = 0; polls < DELETION_POLLS; polls++) {
         bool has_name = false;
         if (!file_record_at(&cli->client, file, 0, ret) ||
             (ret->state == VERSION_PRESENT && !file_has_name(&cli->client, file, &has_name)))

@@ -14,7 +14,7 @@
 
 enum {
     POLL_MS = 300,
-    BURIAL_POLLS = 10 /* in all; a file's record is deleted shortly after its last name */
+    DELETION_POLLS = 10 /* in all; a file's record is deleted shortly after its last name */
 };
 
 /* The bucket, key and object versions of the command's path, now or in one snapshot. */
@@ -156,7 +156,7 @@ static bool note_data_file(struct cli *cli, struct key_versions *versions,
     for (;; versions->polls++) {
         if (!file_record_at(&cli->client, &file, 0, &now))
             return false;
-        if (now.state == VERSION_ABSENT || versions->polls == BURIAL_POLLS)
+        if (now.state == VERSION_ABSENT || versions->polls == DELETION_POLLS)
             break;
         waiting_sleep(POLL_MS);
     }

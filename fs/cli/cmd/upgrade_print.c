@@ -20,10 +20,8 @@ static struct text_list list_waiting_features(struct arena *arena, const struct 
     };
     struct text_list list = {0};
     for (size_t i = 0; i < ARRAY_COUNT(features); i++) {
-        const char *text = features[i].text, *citation = strstr(text, " (section ");
-        size_t size = citation != NULL ? (size_t)(citation - text) : strlen(text);
         if (features[i].version > upgrade->active)
-            *REPORT_APPEND(arena, &list) = arena_format(arena, "%.*s", (int)size, text);
+            *REPORT_APPEND(arena, &list) = features[i].text;
     }
     return list;
 }

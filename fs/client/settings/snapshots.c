@@ -158,8 +158,8 @@ static enum toystore_status try_and_switch(struct store_client *client, bool yie
     struct taken taken = {.status = TOYSTORE_UNAVAILABLE,
                           .yields_to_full_disk = yields_to_full_disk};
     struct stored_settings *stored = settings_fetch(client);
-    bool on =
-        stored != NULL && stored->settings.minute_us != 0 && cluster_allows(client, PROTOCOL_PAST);
+    bool on = stored != NULL && stored->settings.minute_us != 0 &&
+              cluster_allows(client, PROTOCOL_SNAPSHOTS);
     char text[SNAPSHOT_TEXT_SIZE];
     uint64_t time_us = 0;
     snprintf(why, why_size, "%s", stored == NULL ? "the history settings cannot be read" : "");
@@ -263,7 +263,7 @@ static bool withdraw_name(struct store_client *client, struct stored_settings *s
 
 static int request_snapshot(struct store_client *client, struct taken *taken)
 {
-    if (!cluster_must_allow(client, PROTOCOL_PAST, "cannot take a snapshot"))
+    if (!cluster_must_allow(client, PROTOCOL_SNAPSHOTS, "cannot take a snapshot"))
         return client->exit_status;
     if (!cluster_allows(client, PROTOCOL_SEALS))
         return settings_change(client, name_next_minute, taken);

@@ -455,8 +455,8 @@ static void unlink_free(struct unlink *op)
     if (map_get(&chunks->settling, file_key_slice(&op->key)) == op)
         map_remove(&chunks->settling, file_key_slice(&op->key));
     chunks->burials--;
-    chunks->burial_throttle.removed++;
-    reclaim_throttle_release(&chunks->burial_throttle, !is_behind(&chunks->burial_throttle));
+    chunks->cleanup_throttle.removed++;
+    reclaim_throttle_release(&chunks->cleanup_throttle, !is_behind(&chunks->cleanup_throttle));
     drop_gone(op, op->gone_count);
     piece_list_free(&op->pieces);
     links_version_free(&op->version);
@@ -493,7 +493,7 @@ static struct unlink *unlink_new(struct fs *fs, const struct toystore_op *file,
     *op = (struct unlink){.fs = fs, .version = {.file = *file}, .done = done, .arg = arg};
     file_record_key(&op->key, file);
     fs->chunks->burials++;
-    fs->chunks->burial_throttle.added++;
+    fs->chunks->cleanup_throttle.added++;
     return op;
 }
 
@@ -518,7 +518,7 @@ bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, voi
 
 bool links_delay(struct fs *fs, void (*resume)(void *arg), void *arg)
 {
-    struct reclaim_throttle *throttle = &fs->chunks->burial_throttle;
+    struct reclaim_throttle *throttle = &fs->chunks->cleanup_throttle;
     bool delays = is_behind(throttle) && !reclaim_is_coming_to_rest(fs);
     if (delays)
         reclaim_throttle_wait(throttle, resume, arg);

@@ -266,7 +266,7 @@ static bool is_at_or_below(struct slice key, struct slice name)
 
 static bool is_held(const struct firm *firm)
 {
-    LIST_EACH(link, &firm->fs->chunks->firm_holds)
+    LIST_EACH(link, &firm->fs->chunks->sync_holds)
     {
         const struct firm_hold *hold = container_of(link, struct firm_hold, link);
         for (size_t i = firm->synced; i < firm->count; i++)
@@ -354,7 +354,7 @@ static void firm_next(struct firm *firm)
         return;
     }
     if (is_held(firm)) {
-        waitq_add(&firm->fs->chunks->firm_held, firm_on_released, firm);
+        waitq_add(&firm->fs->chunks->sync_waiters, firm_on_released, firm);
         return;
     }
     struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
@@ -374,12 +374,12 @@ static void firm_next(struct firm *firm)
 
 void firm_hold(struct fs *fs, struct firm_hold *hold)
 {
-    list_push_back(&fs->chunks->firm_holds, &hold->link);
+    list_push_back(&fs->chunks->sync_holds, &hold->link);
 }
 
 bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg)
 {
-    LIST_EACH(link, &fs->chunks->firm_holds)
+    LIST_EACH(link, &fs->chunks->sync_holds)
     {
         struct firm_hold *hold = container_of(link, struct firm_hold, link);
         if (!slice_equal(key, hold->names[0]) && !slice_equal(key, hold->names[1]))
@@ -394,7 +394,7 @@ bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int erro
 void firm_let(struct fs *fs, struct firm_hold *hold)
 {
     list_remove(&hold->link);
-    waitq_wake(&fs->chunks->firm_held, 0);
+    waitq_wake(&fs->chunks->sync_waiters, 0);
     waitq_wake(&hold->waiters, 0);
 }
 

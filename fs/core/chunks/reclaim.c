@@ -219,7 +219,7 @@ void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg)
 static void hasten_burials(struct fs *fs)
 {
     name_sync_flush(fs);
-    reclaim_throttle_release(&fs->chunks->burial_throttle, true);
+    reclaim_throttle_release(&fs->chunks->cleanup_throttle, true);
 }
 
 void reclaim_run(struct fs *fs)
@@ -274,13 +274,13 @@ void reclaim_note_all(struct fs *fs)
 
 void reclaim_init(struct fs *fs)
 {
-    reclaim_throttle_init(&fs->chunks->burial_throttle, fs);
+    reclaim_throttle_init(&fs->chunks->cleanup_throttle, fs);
 }
 
 void reclaim_free(struct fs *fs)
 {
     assert(!name_sync_is_waiting(fs));
-    reclaim_throttle_discard(&fs->chunks->burial_throttle);
+    reclaim_throttle_discard(&fs->chunks->cleanup_throttle);
     fs_cancel_timer(fs, &fs->chunks->timer);
     take_unnamed(fs);
     if (reclaim_backlog(fs) != NULL)

@@ -33,7 +33,7 @@ struct chunks *chunks_new(struct fs_memory *memory)
     chunks->memory = memory ? memory : &chunks->own_memory;
     transfer_queues_init(&chunks->own_transfers);
     list_init(&chunks->send_queue);
-    list_init(&chunks->firm_holds);
+    list_init(&chunks->sync_holds);
     list_init(&chunks->garbage);
     list_init(&chunks->unnamed);
     chunks->names_in_record = NAMES_IN_RECORD;

@@ -24,22 +24,22 @@ struct chunks {
     struct chunk_latency send_latency, fetch_latency; /* of large chunks */
     struct list send_queue;                           /* uploads that have not started */
     struct fs_memory *memory, own_memory; /* `memory` is `own_memory`, or the backend's budget */
-    struct map durable;     /* versions of names and records that a sync has covered (firm.c) */
-    uint64_t firm_again_ns; /* replicas count as unavailable until then; see firm_try() */
-    struct list firm_holds; /* see firm_hold() */
-    struct waitq firm_held; /* syncs that wait for a hold */
-    struct list garbage;    /* left by replaced versions, oldest first (reclaim.c) */
-    struct list unnamed;    /* stored segments that were released before a record used them */
+    struct map durable;        /* versions of names and records that a sync has covered (firm.c) */
+    uint64_t firm_again_ns;    /* replicas count as unavailable until then; see firm_try() */
+    struct list sync_holds;    /* see firm_hold() */
+    struct waitq sync_waiters; /* syncs that wait for a hold */
+    struct list garbage;       /* left by replaced versions, oldest first (reclaim.c) */
+    struct list unnamed;       /* stored segments that were released before a record used them */
     struct waitq unnamed_waiters; /* see reclaim_unnamed_wait() */
     uint64_t compact_again_ns;    /* no compaction starts before then (compaction.c) */
     struct map settling;          /* link cleanups that others may join, by file record key */
     uint64_t progress_ns[PROGRESS_SLOTS]; /* see chunks_note_progress() */
     struct last_bucket last_bucket;
     struct name_sync name_sync;
-    struct reclaim_throttle burial_throttle; /* counts link cleanups; see links_delay() */
-    unsigned names_in_record;                /* NAMES_IN_RECORD, except in tests */
-    unsigned burials, reclaiming;            /* link cleanups, and reclaim requests, in flight */
-    bool is_reclaim_held;                    /* see reclaim_hold() */
+    struct reclaim_throttle cleanup_throttle; /* counts link cleanups; see links_delay() */
+    unsigned names_in_record;                 /* NAMES_IN_RECORD, except in tests */
+    unsigned burials, reclaiming;             /* link cleanups, and reclaim requests, in flight */
+    bool is_reclaim_held;                     /* see reclaim_hold() */
     uint64_t timer;
     void (*finished)(void *arg); /* see reclaim_finish() */
     void *arg;

@@ -215,7 +215,7 @@ void publish_undo_pages(struct publication *publication);
 /* Returns true if a new chunk or page was stored for another FILEID or session than the current
  * ones, and must be uploaded again. */
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
-/* content/publish_firm.c */
+/* content/publish_sync.c */
 publish_step_fn publish_sync_data, publish_sync_record;
 /* Returns true if the target's record gets FLAG_UNSYNCED (rules/torn.h). */
 bool publish_is_unsynced(const struct publication *publication);

@@ -6,7 +6,7 @@
 #include "fs/core/requests/requests.h"
 #include "fs/core/requests/rmdir_if.h"
 
-struct burying {
+struct name_removal {
     struct fs *fs;
     bool seemed_last;    /* the file had no other name when it was read, but its record lists one */
     struct slice key;    /* owned */
@@ -24,13 +24,13 @@ struct burying {
     void *arg;
 };
 
-/* Completes an unlink or rmdir: calls its callback with `error`, and frees `burying`. */
-void bury_end(struct burying *burying, int error);
+/* Completes an unlink or rmdir: calls its callback with `error`, and frees `removal`. */
+void name_removal_end(struct name_removal *removal, int error);
 /* Allocates the state of an unlink or rmdir. For a refused name, calls `done` and returns NULL. */
-struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char *name, fs_done_fn *done,
-                            void *arg);
+struct name_removal *name_removal_new(struct fs *fs, uint64_t parent_id, const char *name,
+                                      fs_done_fn *done, void *arg);
 /* Deletes the directory entry if it still has the version that was read. The tombstone keeps the
  * entry's `extra` metadata, and records the removal there. */
-void bury_put_tombstone(struct burying *burying, toystore_done_fn *done);
+void name_removal_put_tombstone(struct name_removal *removal, toystore_done_fn *done);
 
 #endif

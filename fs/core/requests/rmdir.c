@@ -9,37 +9,37 @@
 #include "fs/core/store/bucket_mark.h"
 #include "fs/core/store/xattr_list.h"
 
-static void rmdir_look(struct burying *burying);
+static void rmdir_look(struct name_removal *removal);
 
 /* Returns true if this rmdir deliberately deletes an S3 bucket, and so needs no warning. */
-static bool rmdir_means_bucket(const struct burying *burying)
+static bool rmdir_means_bucket(const struct name_removal *removal)
 {
-    return burying->mark && strcmp(burying->mark, XATTR_BUCKET_MARK) == 0;
+    return removal->mark && strcmp(removal->mark, XATTR_BUCKET_MARK) == 0;
 }
 
 static void rmdir_on_watch_dropped(void *arg, int error)
 {
     (void)error;
-    bury_end(arg, 0);
+    name_removal_end(arg, 0);
 }
 
 static void rmdir_on_forgotten(void *arg, int error)
 {
-    struct burying *burying = arg;
-    if (rmdir_means_bucket(burying))
-        bucket_watch_drop(burying->fs, &burying->seen, rmdir_on_watch_dropped, burying);
+    struct name_removal *removal = arg;
+    if (rmdir_means_bucket(removal))
+        bucket_watch_drop(removal->fs, &removal->seen, rmdir_on_watch_dropped, removal);
     else
-        bury_end(burying, error);
+        name_removal_end(removal, error);
 }
 
 static void rmdir_after_conflict(void *arg, int error)
 {
-    struct burying *burying = arg;
+    struct name_removal *removal = arg;
     (void)error;
-    if (++burying->tries < CONFLICTS_MAX)
-        rmdir_look(burying);
+    if (++removal->tries < CONFLICTS_MAX)
+        rmdir_look(removal);
     else
-        bury_end(burying, -EEXIST);
+        name_removal_end(removal, -EEXIST);
 }
 
 static void rmdir_on_times_discarded(void *arg, int error)
@@ -49,75 +49,75 @@ static void rmdir_on_times_discarded(void *arg, int error)
 
 static void rmdir_buried(void *arg, const struct toystore_result *result)
 {
-    struct burying *burying = arg;
+    struct name_removal *removal = arg;
     if (result->status == TOYSTORE_CONFLICT) {
-        bucket_watch_end(burying->fs, &burying->seen, burying->key, rmdir_after_conflict, burying);
+        bucket_watch_end(removal->fs, &removal->seen, removal->key, rmdir_after_conflict, removal);
         return;
     }
     if (result->status != TOYSTORE_OK) {
-        bury_end(burying, error_of(result));
+        name_removal_end(removal, error_of(result));
         return;
     }
     struct file_key room;
-    struct slice prefix = dir_prefix_of(&burying->seen, burying->key, &room);
-    second_look(burying->fs, burying->key, prefix,
-                burying->mark || burying->check ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
-    fs_name_removed(burying->fs, burying->key, &burying->seen);
+    struct slice prefix = dir_prefix_of(&removal->seen, removal->key, &room);
+    second_look(removal->fs, removal->key, prefix,
+                removal->mark || removal->check ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
+    fs_name_removed(removal->fs, removal->key, &removal->seen);
     /* The inode has taken the pending times over, and their put would find no directory. */
-    dir_times_discard(burying->fs, prefix, rmdir_on_times_discarded, NULL);
-    parent_changed(burying->fs, burying->key, fs_wall_ns(burying->fs));
-    bucket_guard_forget(burying->fs, burying->key, &burying->seen, rmdir_on_forgotten, burying);
+    dir_times_discard(removal->fs, prefix, rmdir_on_times_discarded, NULL);
+    parent_changed(removal->fs, removal->key, fs_wall_ns(removal->fs));
+    bucket_guard_forget(removal->fs, removal->key, &removal->seen, rmdir_on_forgotten, removal);
 }
 
 static void rmdir_on_watch_begun(void *arg, int error)
 {
     if (error < 0)
-        bury_end(arg, error);
+        name_removal_end(arg, error);
     else
-        bury_put_tombstone(arg, rmdir_buried);
+        name_removal_put_tombstone(arg, rmdir_buried);
 }
 
 static void rmdir_closed(void *arg, int error)
 {
-    struct burying *burying = arg;
-    if (error == -EAGAIN && ++burying->tries < CONFLICTS_MAX)
-        rmdir_look(burying);
+    struct name_removal *removal = arg;
+    if (error == -EAGAIN && ++removal->tries < CONFLICTS_MAX)
+        rmdir_look(removal);
     else if (error < 0)
-        bury_end(burying, error == -EAGAIN ? -EBUSY : error);
-    else if (rmdir_means_bucket(burying))
-        bury_put_tombstone(burying, rmdir_buried);
+        name_removal_end(removal, error == -EAGAIN ? -EBUSY : error);
+    else if (rmdir_means_bucket(removal))
+        name_removal_put_tombstone(removal, rmdir_buried);
     else
-        bucket_watch_begin(burying->fs, &burying->seen, burying->key, slice_str(""),
-                           rmdir_on_watch_begun, burying);
+        bucket_watch_begin(removal->fs, &removal->seen, removal->key, slice_str(""),
+                           rmdir_on_watch_begun, removal);
 }
 
-static bool rmdir_is_wanted(const struct burying *burying, const struct seen *seen)
+static bool rmdir_is_wanted(const struct name_removal *removal, const struct seen *seen)
 {
-    if (burying->check)
-        return burying->check(burying->arg, seen);
-    return !burying->mark || xattr_has(xattr_of_extra(blob_slice(seen->extra)), burying->mark);
+    if (removal->check)
+        return removal->check(removal->arg, seen);
+    return !removal->mark || xattr_has(xattr_of_extra(blob_slice(seen->extra)), removal->mark);
 }
 
 static void rmdir_seen(void *arg, int error, const struct seen *seen)
 {
-    struct burying *burying = arg;
+    struct name_removal *removal = arg;
     if (error == 0 && seen->kind != TOYSTORE_DIRECTORY)
         error = -ENOTDIR;
-    else if (error == 0 && dir_dentry_is_stale(burying->fs, burying->shown, seen))
+    else if (error == 0 && dir_dentry_is_stale(removal->fs, removal->shown, seen))
         error = -ESTALE;
-    else if (error == 0 && !rmdir_is_wanted(burying, seen))
+    else if (error == 0 && !rmdir_is_wanted(removal, seen))
         error = -ECANCELED;
     if (error < 0) {
-        bury_end(burying, error);
+        name_removal_end(removal, error);
         return;
     }
-    seen_take(&burying->seen, seen);
-    dir_seal(burying->fs, burying->key, &burying->seen, rmdir_closed, burying);
+    seen_take(&removal->seen, seen);
+    dir_seal(removal->fs, removal->key, &removal->seen, rmdir_closed, removal);
 }
 
-static void rmdir_look(struct burying *burying)
+static void rmdir_look(struct name_removal *removal)
 {
-    dentry_stat(burying->fs, burying->key, 0, rmdir_seen, burying);
+    dentry_stat(removal->fs, removal->key, 0, rmdir_seen, removal);
 }
 
 static void rmdir_untouched(void *arg, int error)
@@ -126,38 +126,38 @@ static void rmdir_untouched(void *arg, int error)
     rmdir_look(arg);
 }
 
-static void rmdir_start(struct burying *burying, uint64_t parent, const char *mark,
+static void rmdir_start(struct name_removal *removal, uint64_t parent, const char *mark,
                         fs_rmdir_check_fn *check)
 {
-    if (burying == NULL)
+    if (removal == NULL)
         return;
-    struct fs *fs = burying->fs;
-    burying->mark = mark;
-    burying->check = check;
-    burying->shown = dir_dentry_current_node(fs, parent, burying->key);
-    const struct inode *inode = inode_at(fs, burying->key);
-    struct slice prefix = inode ? inode_prefix(inode) : burying->key;
+    struct fs *fs = removal->fs;
+    removal->mark = mark;
+    removal->check = check;
+    removal->shown = dir_dentry_current_node(fs, parent, removal->key);
+    const struct inode *inode = inode_at(fs, removal->key);
+    struct slice prefix = inode ? inode_prefix(inode) : removal->key;
     if (content_made_in(fs, prefix)) {
-        bury_end(burying, -ENOTEMPTY);
+        name_removal_end(removal, -ENOTEMPTY);
         return;
     }
-    burying->prefix = blob_copy(prefix);
-    dir_times_postpone(fs, prefix, rmdir_untouched, burying);
+    removal->prefix = blob_copy(prefix);
+    dir_times_postpone(fs, prefix, rmdir_untouched, removal);
 }
 
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
 {
-    rmdir_start(burying_new(fs, parent, name, done, arg), parent, NULL, NULL);
+    rmdir_start(name_removal_new(fs, parent, name, done, arg), parent, NULL, NULL);
 }
 
 void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
                      fs_done_fn *done, void *arg)
 {
-    rmdir_start(burying_new(fs, parent, name, done, arg), parent, mark, NULL);
+    rmdir_start(name_removal_new(fs, parent, name, done, arg), parent, mark, NULL);
 }
 
 void fs_rmdir_if(struct fs *fs, uint64_t parent, const char *name, fs_rmdir_check_fn *check,
                  fs_done_fn *done, void *arg)
 {
-    rmdir_start(burying_new(fs, parent, name, done, arg), parent, NULL, check);
+    rmdir_start(name_removal_new(fs, parent, name, done, arg), parent, NULL, check);
 }

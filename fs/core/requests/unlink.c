@@ -9,25 +9,25 @@
 
 #include <stdlib.h>
 
-void bury_end(struct burying *burying, int error)
+void name_removal_end(struct name_removal *removal, int error)
 {
     struct fs_answer answer = {.error = error};
-    if (burying->inode) {
-        burying->inode->unlinked_ns = error == 0 ? fs_now_ns(burying->fs) : 0;
-        inode_release(burying->inode);
+    if (removal->inode) {
+        removal->inode->unlinked_ns = error == 0 ? fs_now_ns(removal->fs) : 0;
+        inode_release(removal->inode);
     }
-    if (burying->prefix && error < 0)
-        dir_times_put_now(burying->fs, blob_slice(burying->prefix));
-    burying->done(burying->arg, &answer);
-    blob_unref(&burying->prefix);
-    links_version_free(&burying->record);
-    seen_free(&burying->seen);
-    slice_free(burying->key);
-    free(burying);
+    if (removal->prefix && error < 0)
+        dir_times_put_now(removal->fs, blob_slice(removal->prefix));
+    removal->done(removal->arg, &answer);
+    blob_unref(&removal->prefix);
+    links_version_free(&removal->record);
+    seen_free(&removal->seen);
+    slice_free(removal->key);
+    free(removal);
 }
 
-struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char *name, fs_done_fn *done,
-                            void *arg)
+struct name_removal *name_removal_new(struct fs *fs, uint64_t parent_id, const char *name,
+                                      fs_done_fn *done, void *arg)
 {
     struct inode *parent = inode_get(fs, parent_id);
     struct slice key = {0};
@@ -42,9 +42,9 @@ struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char *name,
         answer_error(error, done, arg);
         return NULL;
     }
-    struct burying *burying = base_alloc(sizeof *burying);
-    *burying = (struct burying){.fs = fs, .key = key, .done = done, .arg = arg};
-    return burying;
+    struct name_removal *removal = base_alloc(sizeof *removal);
+    *removal = (struct name_removal){.fs = fs, .key = key, .done = done, .arg = arg};
+    return removal;
 }
 
 /* Updates the local inode after the name `key` was deleted. A file with other names lives on, and a
@@ -85,171 +85,172 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
         export_record_delete(inode);
 }
 
-void bury_put_tombstone(struct burying *burying, toystore_done_fn *done)
+void name_removal_put_tombstone(struct name_removal *removal, toystore_done_fn *done)
 {
     struct match match;
-    match_of(&match, &burying->seen.op, burying->seen.equal);
-    struct toystore_request request = put_over(burying->key, TOYSTORE_TOMBSTONE, &match);
-    request.exclusive = burying->seen.kind == TOYSTORE_DIRECTORY ||
-                        (burying->seals && burying->seen.kind == TOYSTORE_REFERENCE);
-    struct blob *extra = moves_with_removal(&burying->seen);
+    match_of(&match, &removal->seen.op, removal->seen.equal);
+    struct toystore_request request = put_over(removal->key, TOYSTORE_TOMBSTONE, &match);
+    request.exclusive = removal->seen.kind == TOYSTORE_DIRECTORY ||
+                        (removal->seals && removal->seen.kind == TOYSTORE_REFERENCE);
+    struct blob *extra = moves_with_removal(&removal->seen);
     request.extra = bytes_of(blob_slice(extra));
-    fs_submit(burying->fs, &request, done, burying);
+    fs_submit(removal->fs, &request, done, removal);
     blob_unref(&extra);
 }
 
-static void bury_look(struct burying *burying);
+static void bury_look(struct name_removal *removal);
 
 static void unlink_buried(void *arg, const struct toystore_result *result)
 {
-    struct burying *burying = arg;
-    struct fs *fs = burying->fs;
-    const struct seen *seen = &burying->seen;
-    if (result->status == TOYSTORE_CONFLICT && ++burying->tries < CONFLICTS_MAX) {
-        links_version_free(&burying->record); /* the name may refer to another file now */
-        burying->record = (struct links_version){0};
-        bury_look(burying);
+    struct name_removal *removal = arg;
+    struct fs *fs = removal->fs;
+    const struct seen *seen = &removal->seen;
+    if (result->status == TOYSTORE_CONFLICT && ++removal->tries < CONFLICTS_MAX) {
+        links_version_free(&removal->record); /* the name may refer to another file now */
+        removal->record = (struct links_version){0};
+        bury_look(removal);
         return;
     }
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
-        bury_end(burying, error_of(result));
+        name_removal_end(removal, error_of(result));
         return;
     }
     bool is_certain = result->status == TOYSTORE_OK && !result->sloppy;
     struct toystore_op tombstone = is_certain ? result->op : (struct toystore_op){0};
-    fs_name_removed(fs, burying->key, seen);
-    if (burying->seemed_last && seen->links > 1) /* the other one has usually just been removed */
-        quotas_count(fs, key_parent_of(burying->key), -1, seen->stored);
+    fs_name_removed(fs, removal->key, seen);
+    if (removal->seemed_last && seen->links > 1) /* the other one has usually just been removed */
+        quotas_count(fs, key_parent_of(removal->key), -1, seen->stored);
     if (seen_lost(seen))
         links_delete_lost_record(fs, &seen->file);
     else if (seen->kind == TOYSTORE_REFERENCE)
-        links_settle_unlink(fs, &seen->file, burying->key, tombstone, &burying->record);
-    parent_changed(fs, burying->key, fs_wall_ns(fs));
-    bury_end(burying, 0);
+        links_settle_unlink(fs, &seen->file, removal->key, tombstone, &removal->record);
+    parent_changed(fs, removal->key, fs_wall_ns(fs));
+    name_removal_end(removal, 0);
 }
 
 static void sibling_removed(void *arg, int error)
 {
-    struct burying *burying = arg;
+    struct name_removal *removal = arg;
     if (error == 0) {
-        fs_name_removed(burying->fs, burying->key, &burying->seen);
-        ++*directory_mark(burying->fs, key_parent_of(burying->key));
+        fs_name_removed(removal->fs, removal->key, &removal->seen);
+        ++*directory_mark(removal->fs, key_parent_of(removal->key));
     }
-    bury_end(burying, error);
+    name_removal_end(removal, error);
 }
 
 static void unlink_unsure(void *arg, int error, const struct links_record *record)
 {
-    struct burying *burying = arg;
-    burying->seemed_last = record && burying->seen.links <= 1;
+    struct name_removal *removal = arg;
+    removal->seemed_last = record && removal->seen.links <= 1;
     if (record) { /* it lists another one, which may have come since this was seen */
-        seen_take_links(&burying->seen, record);
-        burying->seen.links = burying->seen.links > 1 ? burying->seen.links : 2;
+        seen_take_links(&removal->seen, record);
+        removal->seen.links = removal->seen.links > 1 ? removal->seen.links : 2;
     }
     if (error < 0)
-        bury_end(burying, error);
+        name_removal_end(removal, error);
     else
-        bury_put_tombstone(burying, unlink_buried);
+        name_removal_put_tombstone(removal, unlink_buried);
 }
 
-static void bury(struct burying *burying)
+static void bury(struct name_removal *removal)
 {
-    if (burying->seen.sibling)
-        sibling_resolve(burying->fs, burying->key, &burying->seen.op, SIBLING_REMOVE,
-                        sibling_removed, burying);
-    else if (burying->seen.kind == TOYSTORE_REFERENCE && !seen_lost(&burying->seen))
-        links_prepare_unlink(burying->fs, &burying->seen, burying->key, &burying->record,
-                             unlink_unsure, burying);
+    if (removal->seen.sibling)
+        sibling_resolve(removal->fs, removal->key, &removal->seen.op, SIBLING_REMOVE,
+                        sibling_removed, removal);
+    else if (removal->seen.kind == TOYSTORE_REFERENCE && !seen_lost(&removal->seen))
+        links_prepare_unlink(removal->fs, &removal->seen, removal->key, &removal->record,
+                             unlink_unsure, removal);
     else
-        bury_put_tombstone(burying, unlink_buried);
+        name_removal_put_tombstone(removal, unlink_buried);
 }
 
 static void bury_on_sealed(void *arg, int error, const struct links_record *record)
 {
-    struct burying *burying = arg;
-    seen_take_links(&burying->seen, record);
+    struct name_removal *removal = arg;
+    seen_take_links(&removal->seen, record);
     if (error < 0)
-        bury_end(burying, error);
+        name_removal_end(removal, error);
     else
-        bury(burying);
+        bury(removal);
 }
 
 static void bury_seen(void *arg, int error, const struct seen *seen)
 {
-    struct burying *burying = arg;
+    struct name_removal *removal = arg;
     if (error == 0 && seen->kind == TOYSTORE_DIRECTORY)
         error = -EISDIR;
-    if (error == 0 && !op_none(&burying->only_version) &&
-        !op_equal(&burying->only_version, op_none(&seen->record_op) ? &seen->op : &seen->record_op))
+    if (error == 0 && !op_none(&removal->only_version) &&
+        !op_equal(&removal->only_version, op_none(&seen->record_op) ? &seen->op : &seen->record_op))
         error = -ECANCELED;
     if (error < 0) {
-        bury_end(burying, error);
+        name_removal_end(removal, error);
         return;
     }
-    seen_take(&burying->seen, seen);
-    if (burying->seals && seen->kind == TOYSTORE_REFERENCE && !seen->sibling && !seen_lost(seen))
-        links_seal(burying->fs, &burying->seen, bury_on_sealed, burying);
+    seen_take(&removal->seen, seen);
+    if (removal->seals && seen->kind == TOYSTORE_REFERENCE && !seen->sibling && !seen_lost(seen))
+        links_seal(removal->fs, &removal->seen, bury_on_sealed, removal);
     else
-        bury(burying);
+        bury(removal);
 }
 
-static void bury_look(struct burying *burying)
+static void bury_look(struct name_removal *removal)
 {
-    dentry_stat(burying->fs, burying->key, 0, bury_seen, burying);
+    dentry_stat(removal->fs, removal->key, 0, bury_seen, removal);
 }
 
 static void unlink_published(void *arg, int error)
 {
-    struct burying *burying = arg;
+    struct name_removal *removal = arg;
     (void)error; /* what could not be published is about to go anyway */
-    bury_look(burying);
+    bury_look(removal);
 }
 
 void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
 {
-    struct burying *burying = burying_new(fs, parent, name, done, arg);
-    if (burying == NULL)
+    struct name_removal *removal = name_removal_new(fs, parent, name, done, arg);
+    if (removal == NULL)
         return;
-    struct inode *inode = inode_at(fs, burying->key);
+    struct inode *inode = inode_at(fs, removal->key);
     struct content *content = inode ? inode->content : NULL;
     if (inode && inode->seen.links > 1) {
         inode_hold(inode);
         inode->links_before = inode->seen.links;
         inode->unlinked_ns = UINT64_MAX;
-        burying->inode = inode;
+        removal->inode = inode;
     }
     if (content && !content->base.born && !content->publication) { /* never left this mount */
-        fs_name_removed(fs, burying->key, &inode->seen);
-        parent_changed(fs, burying->key, fs_wall_ns(fs));
-        bury_end(burying, 0);
+        fs_name_removed(fs, removal->key, &inode->seen);
+        parent_changed(fs, removal->key, fs_wall_ns(fs));
+        name_removal_end(removal, 0);
     } else if (content && !content->base.born) {
-        content_publish(content, unlink_published, burying);
+        content_publish(content, unlink_published, removal);
     } else if (inode && inode_fresh(inode) && inode->seen.kind != TOYSTORE_DIRECTORY &&
                (inode->seen.value || inode->seen.kind != TOYSTORE_REFERENCE)) {
-        seen_take(&burying->seen, &inode->seen);
-        bury(burying);
+        seen_take(&removal->seen, &inode->seen);
+        bury(removal);
     } else {
-        bury_look(burying);
+        bury_look(removal);
     }
 }
 
-static void unlink_version(struct burying *burying, const struct toystore_op *version, bool seals)
+static void unlink_version(struct name_removal *removal, const struct toystore_op *version,
+                           bool seals)
 {
-    if (burying == NULL)
+    if (removal == NULL)
         return;
-    burying->only_version = *version;
-    burying->seals = seals && fs_allows(burying->fs, PROTOCOL_SEALED_FILES);
-    bury_look(burying);
+    removal->only_version = *version;
+    removal->seals = seals && fs_allows(removal->fs, PROTOCOL_SEALED_FILES);
+    bury_look(removal);
 }
 
 void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
                        const struct toystore_op *version, fs_done_fn *done, void *arg)
 {
-    unlink_version(burying_new(fs, parent, name, done, arg), version, false);
+    unlink_version(name_removal_new(fs, parent, name, done, arg), version, false);
 }
 
 void fs_unlink_unwritten(struct fs *fs, uint64_t parent, const char *name,
                          const struct toystore_op *version, fs_done_fn *done, void *arg)
 {
-    unlink_version(burying_new(fs, parent, name, done, arg), version, true);
+    unlink_version(name_removal_new(fs, parent, name, done, arg), version, true);
 }

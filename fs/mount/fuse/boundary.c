@@ -5,7 +5,7 @@
 #include "mount/caller.h"
 #include "mount/notify/notify.h"
 #include "mount/notify/replay.h"
-#include "mount/past_view.h"
+#include "mount/mounted_snapshot.h"
 #include "mount/snapshot_fs.h"
 
 #include <stdlib.h>
@@ -53,14 +53,14 @@ uint64_t boundary_find_top(const struct ops *ops, const char *path)
     size_t count = split_path(path, names);
     uint64_t node = FS_ROOT;
     for (size_t i = 0; i < count && node != 0; i++) {
-        const struct past_view *view = snapshot_fs_view_of(ops->pasts, node);
+        const struct mounted_snapshot *view = snapshot_fs_view_of(ops->snapshots, node);
         if (view == NULL) {
-            node = confine_find_directory(snapshot_fs_present(ops->pasts), node, names[i]);
+            node = confine_find_directory(snapshot_fs_present(ops->snapshots), node, names[i]);
             continue;
         }
-        node = past_view_number(node) != 0 ? past_view_inner_node(node) : FS_ROOT;
-        node = confine_find_directory(past_view_fs(view), node, names[i]);
-        node = node != 0 ? past_view_kernel_node(view, node) : 0;
+        node = mounted_snapshot_number(node) != 0 ? mounted_snapshot_inner_node(node) : FS_ROOT;
+        node = confine_find_directory(mounted_snapshot_fs(view), node, names[i]);
+        node = node != 0 ? mounted_snapshot_kernel_node(view, node) : 0;
     }
     free(names);
     return node;
@@ -69,10 +69,11 @@ uint64_t boundary_find_top(const struct ops *ops, const char *path)
 struct boundary *boundary_new(struct ops *ops, uint64_t top, boundary_verdict_fn *verdict,
                               void *arg)
 {
-    const struct past_view *view =
-        past_view_number(top) != 0 ? snapshot_fs_view_of(ops->pasts, top) : NULL;
-    struct fs *fs = view ? past_view_fs(view) : snapshot_fs_present(ops->pasts);
-    struct confinement *confinement = confine_new(fs, view ? past_view_inner_node(top) : top);
+    const struct mounted_snapshot *view =
+        mounted_snapshot_number(top) != 0 ? snapshot_fs_view_of(ops->snapshots, top) : NULL;
+    struct fs *fs = view ? mounted_snapshot_fs(view) : snapshot_fs_present(ops->snapshots);
+    struct confinement *confinement =
+        confine_new(fs, view ? mounted_snapshot_inner_node(top) : top);
     if (confinement == NULL)
         return NULL;
     struct boundary *boundary = base_alloc(sizeof *boundary);
@@ -100,14 +101,15 @@ void boundary_free(struct boundary *boundary)
  * nodes of a snapshot map to its entry in .toystore/at. Returns 0 if there is no such node. */
 static uint64_t translate_node(const struct boundary *boundary, uint64_t node)
 {
-    const struct snapshot_fs *pasts = boundary->ops->pasts;
-    bool is_live = boundary->fs == snapshot_fs_present(pasts);
-    if (past_view_number(node) == 0)
+    const struct snapshot_fs *snapshots = boundary->ops->snapshots;
+    bool is_live = boundary->fs == snapshot_fs_present(snapshots);
+    if (mounted_snapshot_number(node) == 0)
         return is_live ? node : 0;
-    const struct past_view *view = snapshot_fs_view_of(pasts, node);
+    const struct mounted_snapshot *view = snapshot_fs_view_of(snapshots, node);
     if (view && is_live)
-        return past_view_kernel_node(view, FS_ROOT);
-    return view && past_view_fs(view) == boundary->fs ? past_view_inner_node(node) : 0;
+        return mounted_snapshot_kernel_node(view, FS_ROOT);
+    return view && mounted_snapshot_fs(view) == boundary->fs ? mounted_snapshot_inner_node(node)
+                                                             : 0;
 }
 
 static void waiting_decide(struct waiting_request *request, int error)

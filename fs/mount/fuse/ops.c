@@ -76,7 +76,7 @@ static void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 static void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 {
     struct ops *ops = fuse_req_userdata(req);
-    snapshot_fs_forget(ops->pasts, ino, count);
+    snapshot_fs_forget(ops->snapshots, ino, count);
     fuse_reply_none(req);
 }
 
@@ -84,7 +84,7 @@ static void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_dat
 {
     struct ops *ops = fuse_req_userdata(req);
     for (size_t i = 0; i < count; i++)
-        snapshot_fs_forget(ops->pasts, forgets[i].ino, forgets[i].nlookup);
+        snapshot_fs_forget(ops->snapshots, forgets[i].ino, forgets[i].nlookup);
     fuse_reply_none(req);
 }
 
@@ -265,7 +265,7 @@ static void op_copy_file_range(fuse_req_t req, fuse_ino_t from_ino, off_t from_o
 {
     const struct ops *ops = fuse_req_userdata(req);
     struct fs_position from = {ops->fs, from_file->fh, (uint64_t)from_offset};
-    struct fs_position to = {snapshot_fs_present(ops->pasts), to_file->fh, (uint64_t)to_offset};
+    struct fs_position to = {snapshot_fs_present(ops->snapshots), to_file->fh, (uint64_t)to_offset};
     struct fs_caller caller = caller_of(req);
     (void)from_ino;
     caller.kills_set_id = caller.uid != 0;

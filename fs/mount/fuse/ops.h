@@ -14,13 +14,13 @@
 
 /* What the handlers find behind fuse_req_userdata. */
 struct snapshot_fs;
-struct past_view;
+struct mounted_snapshot;
 struct notify;
 struct dentry_cache;
 struct ops {
     struct fs *fs;
-    struct past_view *view; /* the snapshot that `fs` shows; NULL: the present */
-    struct snapshot_fs *pasts;
+    struct mounted_snapshot *view; /* the snapshot that `fs` shows; NULL: the present */
+    struct snapshot_fs *snapshots;
     struct notify *notify; /* NULL: with notify=off */
     struct dentry_cache *dentries;
     struct store_face face;

@@ -3,7 +3,7 @@
  * reply, the lookups, handle or lock that it carries are released. */
 #include "mount/fuse/request.h"
 #include "mount/caller.h"
-#include "mount/past_view.h"
+#include "mount/mounted_snapshot.h"
 #include "mount/snapshot_fs.h"
 
 #include "base/buf.h"
@@ -99,7 +99,7 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
     if (file)
         request->file = *file;
     if (request->view)
-        past_view_request_begin(request->view);
+        mounted_snapshot_request_begin(request->view);
     protocol_describe(ops->raw.data, ops->raw.size, &request->call);
     request->repeatable = ops->extra.repeatable;
     request->thread = (uint32_t)fuse_req_ctx(req)->pid;
@@ -129,7 +129,7 @@ static void log_if_late(const struct request *request, int error)
         buf_append(&path, "/", 1);
     buf_append(&path, call->name, strlen(call->name));
     node_describe_waits(ops->node, waited_ms, cause, sizeof cause);
-    fs_log_late(snapshot_fs_present(ops->pasts), call->operation, buf_slice(&path), waited_ms,
+    fs_log_late(snapshot_fs_present(ops->snapshots), call->operation, buf_slice(&path), waited_ms,
                 cause);
     buf_free(&path);
 }
@@ -201,19 +201,19 @@ struct fs_caller caller_of(fuse_req_t req)
 
 uint64_t request_node(const struct request *request, uint64_t node)
 {
-    return node && request->view ? past_view_kernel_node(request->view, node) : node;
+    return node && request->view ? mounted_snapshot_kernel_node(request->view, node) : node;
 }
 
 uint32_t request_generation(const struct request *request, uint64_t node)
 {
     if (request->view)
-        return past_view_generation(request->view, node, request->ops->generation);
+        return mounted_snapshot_generation(request->view, node, request->ops->generation);
     return ops_generation(request->ops, node);
 }
 
 uint64_t request_ino(const struct request *request, uint64_t ino)
 {
-    return request->view ? past_view_ino(request->view, ino) : ino;
+    return request->view ? mounted_snapshot_ino(request->view, ino) : ino;
 }
 
 struct stat request_attr(const struct request *request, const struct stat *attr)
@@ -280,7 +280,7 @@ static void undo_answer(struct request *request, const struct fs_answer *answer)
     for (size_t i = 0; i < request->node_count; i++)
         fs_forget(fs, request->nodes[i], 1);
     if (request->changed != 0)
-        fs_change_unacknowledged(snapshot_fs_present(request->ops->pasts), request->changed);
+        fs_change_unacknowledged(snapshot_fs_present(request->ops->snapshots), request->changed);
     if (answer->error < 0)
         return;
     if (request->reply == REPLY_CREATE || request->reply == REPLY_OPEN)
@@ -407,7 +407,7 @@ static int reply(struct request *request, const struct fs_answer *answer)
 static void request_end(struct request *request, const struct fs_answer *answer)
 {
     if (request->req && request->view && request->reply != REPLY_ERROR &&
-        past_view_gone(request->view)) {
+        mounted_snapshot_gone(request->view)) {
         fuse_reply_err(request->req, ESTALE);
         mark_replied(request);
     }
@@ -425,7 +425,7 @@ static void request_end(struct request *request, const struct fs_answer *answer)
         mark_replied(request);
     }
     if (request->view)
-        past_view_request_end(request->view);
+        mounted_snapshot_request_end(request->view);
     blob_unref(&request->raw);
     free(request->entries);
     free(request->nodes);
@@ -456,7 +456,7 @@ void request_done(void *arg, const struct fs_answer *answer)
     /* The snapshot must be held before an open returns, or the stat of a --root directory. */
     bool enters = request->reply == REPLY_OPEN || request->reply == REPLY_ATTR;
     if (request->view && enters && answer->error == 0 &&
-        past_view_wait_hold(request->view, request_on_held, request)) {
+        mounted_snapshot_wait_hold(request->view, request_on_held, request)) {
         request->kept = base_copy(answer, sizeof *answer);
         return;
     }

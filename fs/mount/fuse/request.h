@@ -35,8 +35,8 @@ struct request {
     struct list link;
     struct ops *ops;
     struct fs *fs;
-    struct past_view *view; /* NULL: not in a snapshot */
-    fuse_req_t req;         /* NULL once answered */
+    struct mounted_snapshot *view; /* NULL: not in a snapshot */
+    fuse_req_t req;                /* NULL once answered */
     enum reply reply;
     struct protocol_call call; /* for the log */
     struct fuse_file_info file;

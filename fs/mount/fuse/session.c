@@ -68,12 +68,12 @@ static void start_request(void *arg, void *request, size_t size, int error)
     if (error == -ENOSYS && session->config.debug) /* libfuse logs the requests that it gets */
         fuse_log(FUSE_LOG_DEBUG, "opcode %u is not implemented\n", ops->extra.opcode);
     size_t answered = error < 0 ? protocol_refuse(request, size, -error, answer)
-                                : snapshot_fs_enter(ops->pasts, ops, request, size, answer);
+                                : snapshot_fs_enter(ops->snapshots, ops, request, size, answer);
     if (answered == 0)
         fuse_session_process_buf(session->fuse, &(struct fuse_buf){.mem = request, .size = size});
     else if (write(fuse_session_fd(session->fuse), answer, answered) < 0)
         log_line(session, 3, "a request was abandoned before it was answered");
-    snapshot_fs_leave(ops->pasts, ops);
+    snapshot_fs_leave(ops->snapshots, ops);
 }
 
 /* Routes a raw request. An unimplemented operation fails before a snapshot or the boundary can
@@ -299,7 +299,8 @@ static void make_fs(struct session *session)
                                 .generation = generation_now()};
     ops_init(&session->ops);
     session->ops.fs = fs_new(&config);
-    session->ops.pasts = snapshot_fs_new(session->ops.fs, &config, session->config.root != NULL);
+    session->ops.snapshots =
+        snapshot_fs_new(session->ops.fs, &config, session->config.root != NULL);
 }
 
 /* ---- beginning ---- */
@@ -471,7 +472,7 @@ static void sweep(void *arg)
     if (session->boundary)
         boundary_sweep(session->boundary);
     session_unpark(session); /* a wait may have been parked just after a handover failed */
-    snapshot_fs_sweep(session->ops.pasts, session->device, session->queues[QUEUE_SCANS]);
+    snapshot_fs_sweep(session->ops.snapshots, session->device, session->queues[QUEUE_SCANS]);
     fs_set_free_memory(session->ops.fs, meminfo_available(""));
     if (session->init_answered && !session->read_ahead_set) {
         session->read_ahead_set = true;
@@ -543,7 +544,7 @@ static void begin_to_end(struct session *session)
 {
     session->ending = session->ops.is_ending = true;
     session->config.ending(session->config.arg);
-    snapshot_fs_end(session->ops.pasts);
+    snapshot_fs_end(session->ops.snapshots);
     if (session->ops.notify)
         notify_end(session->ops.notify);
 }
@@ -651,7 +652,7 @@ void session_free(struct session *session)
         notify_free(session->ops.notify);
     if (session->boundary)
         boundary_free(session->boundary);
-    snapshot_fs_free(session->ops.pasts);
+    snapshot_fs_free(session->ops.snapshots);
     if (fs_idle(session->ops.fs)) /* else the node has ended before it, and the process does now */
         fs_free(session->ops.fs);
     mounts_free(&session->mounts);

@@ -190,8 +190,8 @@ static const char *drain_advance(struct session *session)
     if (drain->needs_baselines)
         notify_pause(ops->notify);
     drain->needs_baselines = false;
-    return snapshot_fs_is_idle(ops->pasts) ? fs_handover_unfinished(ops->fs)
-                                           : "the reads of snapshots";
+    return snapshot_fs_is_idle(ops->snapshots) ? fs_handover_unfinished(ops->fs)
+                                               : "the reads of snapshots";
 }
 
 enum drain_result session_drain_step(struct session *session, const char **ret_text)
@@ -248,7 +248,7 @@ int session_write_state(struct session *session, struct handover_state *state)
     struct buf files = {0}, views = {0}, watches = {0}, whole = {0};
     assert_quiescent(session);
     fs_handover_state(&(struct state_io){.out = &files}, ops->fs);
-    snapshot_fs_state(&(struct state_io){.out = &views}, ops->pasts);
+    snapshot_fs_state(&(struct state_io){.out = &views}, ops->snapshots);
     notify_save(ops->notify, &watches);
     state->session = (struct handover_session){.init_request = buf_slice(&session->init_request),
                                                .init_reply = buf_slice(&session->init_reply),
@@ -305,7 +305,7 @@ bool session_read_state(struct session *session)
     session_replay(session, state->init_request); /* its reply goes to /dev/null */
     fs_handover_state(&files, ops->fs);
     if (!files.has_failed)
-        snapshot_fs_state(&views, ops->pasts);
+        snapshot_fs_state(&views, ops->snapshots);
     return session->init_answered && !files.has_failed && !views.has_failed &&
            notify_state_is_valid(ops->fs, state->watches);
 }

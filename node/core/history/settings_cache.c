@@ -165,7 +165,7 @@ static bool replace_settings(struct core *core, const struct toystore_version *v
     history_settings_init(settings);
     bool decoded =
         version == NULL || history_settings_decode(slice_public(version->value), settings);
-    if (decoded && settings->generation == 0 && !protocol_allows(core, PROTOCOL_PAST))
+    if (decoded && settings->generation == 0 && !protocol_allows(core, PROTOCOL_SNAPSHOTS))
         history_turn_off(settings); /* no node keeps anything yet */
     if (decoded && settings->forgotten_count != cache->settings.forgotten_count &&
         settings->generation == 0 && settings->forgotten_count != 0)
@@ -255,7 +255,7 @@ static void note_founding(struct core *core, bool founds)
 
 void history_found(struct core *core)
 {
-    if (core->config.keeps_past && core->protocol.speaks >= PROTOCOL_PAST)
+    if (core->config.keeps_past && core->protocol.speaks >= PROTOCOL_SNAPSHOTS)
         note_founding(core, true);
 }
 

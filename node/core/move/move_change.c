@@ -287,7 +287,7 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
     if (member && !member->storing)
         return refuse(refusal, TOYSTORE_INVALID,
                       "that member stores no data and needs no removal; just stop it");
-    if (in->force && lineage_has_rift(core, id)) /* it is kept out, so gossip shows it as dead */
+    if (in->force && lineage_has_divergence(core, id)) /* it is kept out, so gossip shows it as dead */
         return refuse(refusal, TOYSTORE_CONFLICT, STILL_RUNNING);
     if (in->force && gone_is(core, id)) {
         snprintf(message, 120, "the member is already permanently removed");

@@ -215,7 +215,7 @@ static bool note_change(struct core *core, struct slice key, const struct grave 
 {
     struct buf name = {0}, value = {0};
     grave_row(view_partition_of(core, key), key, after, &name, &value);
-    bool is_counted = recount_note(recount_of(core, RECOUNT_GRAVES), key, buf_slice(&name),
+    bool is_counted = recount_note(recount_of(core, RECOUNT_TOMBSTONES), key, buf_slice(&name),
                                    after->kind != GRAVE_NONE ? &value : NULL);
     buf_free(&name);
     buf_free(&value);
@@ -247,7 +247,7 @@ static void count_pair(struct core *core, struct slice meta_key, struct slice va
 
 bool graves_are_counted(const struct core *core)
 {
-    return !recount_is_running(core, RECOUNT_GRAVES);
+    return !recount_is_running(core, RECOUNT_TOMBSTONES);
 }
 
 struct grave_counts grave_counts(struct core *core, uint32_t partition)
@@ -309,7 +309,7 @@ void graves_load(struct core *core, struct slice section)
 void graves_recount(struct core *core, recount_done_fn *on_first_page)
 {
     static const struct recount_index index = {
-        .id = RECOUNT_GRAVES, .space = TOYSTORE_META, .count = count_pair};
+        .id = RECOUNT_TOMBSTONES, .space = TOYSTORE_META, .count = count_pair};
     if (core->graves->is_loaded)
         on_first_page(core);
     else

@@ -11,7 +11,7 @@
 
 typedef void recount_done_fn(struct core *core);
 
-enum recount_id { RECOUNT_TREES, RECOUNT_GRAVES, RECOUNT_RETAINED, RECOUNT_IDS };
+enum recount_id { RECOUNT_TREES, RECOUNT_TOMBSTONES, RECOUNT_RETAINED, RECOUNT_IDS };
 
 struct recount_index {
     enum recount_id id;

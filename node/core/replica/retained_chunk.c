@@ -87,7 +87,7 @@ void retained_chunk_free(struct core *core, struct replica_work *work, uint64_t 
 
 static bool may_retain(const struct core *core)
 {
-    return !retention_is_off(&core->retention) && protocol_allows(core, PROTOCOL_PAST);
+    return !retention_is_off(&core->retention) && protocol_allows(core, PROTOCOL_SNAPSHOTS);
 }
 
 bool retained_keeps_chunk(const struct core *core, struct replica_work *work)

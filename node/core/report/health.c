@@ -11,7 +11,7 @@
 #include "core/repair/body_status.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/lost_data.h"
-#include "core/report/rift_warnings.h"
+#include "core/report/divergence_warnings.h"
 #include "core/report/workload.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/lineage.h"
@@ -188,7 +188,7 @@ static void find_quarantine(const struct core *core, const struct health_sink *s
 static void advise_start_or_removal(const struct core *core, const char *whom, node_id id,
                                     const char *options, char ret[WARNING_LINE_SIZE])
 {
-    if (lineage_has_any_rift(core))
+    if (lineage_has_any_divergence(core))
         snprintf(ret, WARNING_LINE_SIZE, HISTORY_ADVICE);
     else
         snprintf(ret, WARNING_LINE_SIZE,
@@ -353,7 +353,7 @@ static void find_waiting_recovery(const struct core *core, const struct health_s
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct health_sink sink = {callback, arg};
-    rift_warnings_find(core, &sink);
+    divergence_warnings_find(core, &sink);
     find_waiting_recovery(core, &sink);
     find_stalled_merge(core, &sink);
     health_check_devices(core, &sink);

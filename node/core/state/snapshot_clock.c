@@ -111,7 +111,7 @@ struct old_version_rules snapshot_rules(const struct core *core, struct slice ke
                                                  snapshot_covers_key(key),
                                       .carries = core->protocol.agreed >= PROTOCOL_CARRIED_VALUES,
                                       .file = key_file(key)};
-    if (core->protocol.agreed < PROTOCOL_PAST || retention_is_off(&core->retention) ||
+    if (core->protocol.agreed < PROTOCOL_SNAPSHOTS || retention_is_off(&core->retention) ||
         !snapshot_covers_key(key))
         return rules;
     rules.now_us = max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us + 1);

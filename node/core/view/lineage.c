@@ -1,6 +1,7 @@
 /* lineage: see lineage.h. This file keeps each peer's last Hello, collects the facts for
- * rules/lineage.h, and records when this node's history has resumed. While there is a rift, it
- * greets the peer and the members of its own layout every second, so that the facts stay fresh. */
+ * rules/lineage.h, and records when this node's history has resumed. While there is a divergence,
+ * it greets the peer and the members of its own layout every second, so that the facts stay fresh.
+ */
 #include "core/members/members.h"
 #include "core/members/progress.h"
 #include "core/view/lineage_priv.h"
@@ -199,7 +200,7 @@ static void tick_on_timer(struct core *core, struct timer *timer)
     struct map *peers = &core->lineage->peers;
     node_id *silent = base_alloc((peers->count + 1) * sizeof *silent);
     size_t silent_count = 0;
-    bool has_rift = false;
+    bool has_divergence = false;
     MAP_VALUES (struct lineage_peer, peer, peers) {
         if (has_passed(core, peer->heard_us, SILENCE_MS)) {
             silent[silent_count++] = peer->id;
@@ -210,13 +211,13 @@ static void tick_on_timer(struct core *core, struct timer *timer)
         note_abandoned_writes(core, peer);
         if (peer->differs_since_us != 0 && members_find(core, peer->id) != NULL)
             rpc_ping(core, peer->id, POLL_MS, NULL, 0);
-        has_rift = has_rift || peer->differs_since_us != 0;
+        has_divergence = has_divergence || peer->differs_since_us != 0;
     }
     for (size_t i = 0; i < silent_count; i++)
         peer_free(map_remove(peers, slice_of(&silent[i], sizeof silent[i])));
     free(silent);
     note_resumed(core);
-    if (has_rift || awaits_resuming(core))
+    if (has_divergence || awaits_resuming(core))
         greet_own_layout(core);
     if (peers->count > 0 || awaits_resuming(core))
         timer_set_after_ms(core, timer, TICK_MS, tick_on_timer);
@@ -271,11 +272,12 @@ bool lineage_hear(struct core *core, const struct rpc_greeting *greeting)
     if (greeting->is_reply)
         peer->refusal = peer->said.flags & (LINEAGE_KEEPS_OUT | LINEAGE_ABANDONS);
     hear_memory(core, peer, greeting);
-    bool had_rift = peer->differs_since_us != 0;
+    bool had_divergence = peer->differs_since_us != 0;
     judge(core, peer);
-    bool is_new_rift = !had_rift && peer->differs_since_us != 0;
-    tick_within(
-        core, is_new_rift || (awaits_resuming(core) && peer->differs_since_us == 0) ? 0 : TICK_MS);
+    bool is_new_divergence = !had_divergence && peer->differs_since_us != 0;
+    tick_within(core, is_new_divergence || (awaits_resuming(core) && peer->differs_since_us == 0)
+                          ? 0
+                          : TICK_MS);
     note_abandoned_writes(core, peer); /* this Hello may have raised the warning */
     if (kept == NULL)
         blob_unref(&heard.bytes);
@@ -288,7 +290,7 @@ bool lineage_keeps_out(const struct core *core, node_id id)
     return peer != NULL && lineage_verdict_keeps_out(peer->verdict);
 }
 
-/* ---- rifts ---- */
+/* ---- divergences ---- */
 
 static bool abandons(const struct core *core, const struct lineage_peer *peer)
 {
@@ -299,7 +301,7 @@ static bool abandons(const struct core *core, const struct lineage_peer *peer)
            peer->memory == MEMORY_LATER && is_running(core, &facts);
 }
 
-uint32_t lineage_rift_flags(const struct core *core, node_id receiver)
+uint32_t lineage_divergence_flags(const struct core *core, node_id receiver)
 {
     uint32_t flags = 0;
     MAP_VALUES (const struct lineage_peer, peer, &core->lineage->peers) {
@@ -310,22 +312,22 @@ uint32_t lineage_rift_flags(const struct core *core, node_id receiver)
     return flags;
 }
 
-static bool has_recent_rift(const struct core *core, const struct lineage_peer *peer)
+static bool has_recent_divergence(const struct core *core, const struct lineage_peer *peer)
 {
     return peer->differs_since_us != 0 && !has_passed(core, peer->heard_us, RECENT_MS);
 }
 
-bool lineage_has_rift(const struct core *core, node_id id)
+bool lineage_has_divergence(const struct core *core, node_id id)
 {
     const struct lineage_peer *peer = peer_find(core, id);
-    return peer != NULL && has_recent_rift(core, peer);
+    return peer != NULL && has_recent_divergence(core, peer);
 }
 
-bool lineage_has_any_rift(const struct core *core)
+bool lineage_has_any_divergence(const struct core *core)
 {
     MAP_EACH(entry, &core->lineage->peers)
     {
-        if (has_recent_rift(core, entry->value))
+        if (has_recent_divergence(core, entry->value))
             return true;
     }
     return false;
@@ -352,7 +354,7 @@ static struct member identify(const struct core *core, const struct lineage_peer
     return member;
 }
 
-static bool has_lasting_rift(const struct lineage_peer *peer)
+static bool has_lasting_divergence(const struct lineage_peer *peer)
 {
     return peer->differs_since_us != 0 &&
            peer->heard_us >= peer->differs_since_us + WARN_MS * 1000ULL;
@@ -362,33 +364,34 @@ static bool has_lasting_rift(const struct lineage_peer *peer)
  * for the administrator, who may switch the peer off for good. */
 static void note_abandoned_writes(struct core *core, const struct lineage_peer *peer)
 {
-    if (!has_lasting_rift(peer) || !abandons(core, peer))
+    if (!has_lasting_divergence(peer) || !abandons(core, peer))
         return;
     struct member member = identify(core, peer);
     lineage_record_unmerged(core, member.name, peer->remembered);
 }
 
 /* If both cluster histories have continued, ours counts as abandoned only without a majority. */
-void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const void *arg)
+void lineage_for_each_divergence(const struct core *core, lineage_divergence_fn *each,
+                                 const void *arg)
 {
     struct lineage_case facts = count_own_layout(core);
     bool runs = is_running(core, &facts);
-    bool is_self_abandoned = !runs && (lineage_rift_flags(core, 0) & LINEAGE_DISPUTED) != 0;
+    bool is_self_abandoned = !runs && (lineage_divergence_flags(core, 0) & LINEAGE_DISPUTED) != 0;
     MAP_VALUES (const struct lineage_peer, peer, &core->lineage->peers) {
-        if (!has_lasting_rift(peer))
+        if (!has_lasting_divergence(peer))
             continue;
         bool keeps_out = lineage_verdict_keeps_out(peer->verdict);
-        struct lineage_rift rift = {.peer = identify(core, peer)};
+        struct lineage_divergence divergence = {.peer = identify(core, peer)};
         bool is_disputed = (peer->refusal & LINEAGE_ABANDONS) != 0;
-        if (is_self_abandoned) { /* which explains every other rift too */
-            rift.kind = RIFT_SELF_ABANDONED;
-            each(core, &rift, arg);
+        if (is_self_abandoned) { /* which explains every other divergence too */
+            divergence.kind = DIVERGENCE_SELF_ABANDONED;
+            each(core, &divergence, arg);
             return;
         }
         if (is_disputed || (keeps_out && runs) || peer->verdict == LINEAGE_DISPUTES)
-            rift.kind = RIFT_PEER_ABANDONED;
+            divergence.kind = DIVERGENCE_PEER_ABANDONED;
         else
-            rift.kind = keeps_out ? RIFT_SELF_BEHIND : RIFT_PEER_BEHIND;
-        each(core, &rift, arg);
+            divergence.kind = keeps_out ? DIVERGENCE_SELF_BEHIND : DIVERGENCE_PEER_BEHIND;
+        each(core, &divergence, arg);
     }
 }

@@ -34,23 +34,26 @@ bool lineage_keeps_out(const struct core *core, node_id id);
 /* Records a data loss if the Hello of a permanently removed member shows this node's rollback. */
 void lineage_hear_removed(struct core *core, const struct rpc_greeting *greeting);
 
-/* A *rift*: a running peer and this member cannot cooperate, because their histories differ. */
-struct lineage_rift {
+/* A *divergence*: a running peer and this member cannot cooperate, because their histories differ.
+ */
+struct lineage_divergence {
     enum {
-        RIFT_PEER_ABANDONED, /* this member's history runs, or has gone on, without the peer */
-        RIFT_SELF_ABANDONED, /* the peer's history has gone on without this member */
-        RIFT_SELF_BEHIND,    /* too few nodes run to confirm the peer's history */
-        RIFT_PEER_BEHIND     /* too few nodes run to confirm this member's history */
+        DIVERGENCE_PEER_ABANDONED, /* this member's history runs, or has gone on, without the peer
+                                    */
+        DIVERGENCE_SELF_ABANDONED, /* the peer's history has gone on without this member */
+        DIVERGENCE_SELF_BEHIND,    /* too few nodes run to confirm the peer's history */
+        DIVERGENCE_PEER_BEHIND     /* too few nodes run to confirm this member's history */
     } kind;
     struct member peer; /* only `id`, `name`, `rpc` and `storing` */
 };
 
-typedef void lineage_rift_fn(const struct core *core, const struct lineage_rift *rift,
-                             const void *arg);
+typedef void lineage_divergence_fn(const struct core *core,
+                                   const struct lineage_divergence *divergence, const void *arg);
 /* Calls `each` for the peers whose cluster history has conflicted with ours for some seconds. */
-void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const void *arg);
+void lineage_for_each_divergence(const struct core *core, lineage_divergence_fn *each,
+                                 const void *arg);
 /* Returns true if the member runs, but counts as dead because its cluster history conflicts. */
-bool lineage_has_rift(const struct core *core, node_id id);
-bool lineage_has_any_rift(const struct core *core);
+bool lineage_has_divergence(const struct core *core, node_id id);
+bool lineage_has_any_divergence(const struct core *core);
 
 #endif

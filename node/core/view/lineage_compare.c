@@ -36,7 +36,7 @@ void lineage_describe(const struct core *core, node_id receiver, struct buf *out
     struct buf removed = {0};
     for (size_t i = 0; i < gone_count(core); i++)
         wire_put_NODE(&removed, gone_at(core, i));
-    struct lineage_item item = {.flags = lineage_rift_flags(core, receiver) |
+    struct lineage_item item = {.flags = lineage_divergence_flags(core, receiver) |
                                          (core->config.storing ? LINEAGE_STORES : 0U) |
                                          (core->started ? LINEAGE_STARTED : 0U) |
                                          (lineage_is_set_back(core) ? LINEAGE_SET_BACK : 0U),

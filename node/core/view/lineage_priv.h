@@ -29,7 +29,7 @@ struct lineage_peer {
     enum lineage_verdict verdict;
     uint32_t refusal; /* LINEAGE_KEEPS_OUT and LINEAGE_ABANDONS, from its last reply */
     uint64_t heard_us;
-    uint64_t differs_since_us; /* 0 while there is no rift */
+    uint64_t differs_since_us; /* 0 while there is no divergence */
 };
 
 struct lineage {
@@ -49,7 +49,7 @@ static inline bool lineage_verdict_keeps_out(enum lineage_verdict verdict)
 
 /* Returns the Hello flags for conflicting cluster histories: LINEAGE_KEEPS_OUT (and perhaps
  * LINEAGE_ABANDONS) if we reject `receiver`; LINEAGE_DISPUTED if a peer takes ours as abandoned. */
-uint32_t lineage_rift_flags(const struct core *core, node_id receiver);
+uint32_t lineage_divergence_flags(const struct core *core, node_id receiver);
 
 /* ---- lineage_loss.c ---- */
 

@@ -187,9 +187,9 @@ static void write_row(struct core *core, const char *row, const char *value)
     } else {
         batch_remove(&batch, TOYSTORE_META, slice_str(row));
     }
-    if (recount_is_running(core, RECOUNT_GRAVES))
-        assert_false(recount_note(recount_of(core, RECOUNT_GRAVES), slice_str(row), slice_str(row),
-                                  value != NULL ? &bytes : NULL));
+    if (recount_is_running(core, RECOUNT_TOMBSTONES))
+        assert_false(recount_note(recount_of(core, RECOUNT_TOMBSTONES), slice_str(row),
+                                  slice_str(row), value != NULL ? &bytes : NULL));
     disk_commit(core, &batch, false, (struct resume){0});
     buf_free(&bytes);
 }
@@ -198,7 +198,7 @@ static void write_behind_scan(struct core *core, const struct core_event *event,
                               struct resume resume)
 {
     static const struct recount_index index = {
-        .id = RECOUNT_GRAVES, .space = TOYSTORE_META, .count = count_row};
+        .id = RECOUNT_TOMBSTONES, .space = TOYSTORE_META, .count = count_row};
     (void)event, (void)resume;
     write_row(core, "test/changed", "x");
     write_row(core, "test/kept", "a");

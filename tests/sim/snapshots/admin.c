@@ -237,7 +237,7 @@ static bool change_limit(struct sim *sim, struct history_settings *settings)
 static bool turn_on(struct sim *sim, struct history_settings *settings)
 {
     const struct sim_node *node = sim->snapshots->actors[SNAPSHOT_ADMIN].node;
-    if (settings->minute_us != 0 || core_protocol(node->core) < PROTOCOL_PAST)
+    if (settings->minute_us != 0 || core_protocol(node->core) < PROTOCOL_SNAPSHOTS)
         return false;
     trace_say(sim, NULL, "snapshots: turns history on");
     history_turn_on(settings, snapshots_report_number(node, "moments", "clock_us"));

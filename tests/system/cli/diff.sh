@@ -8,7 +8,7 @@ cd "$work" || exit
 start_cluster 1
 start_mount m --seed "$(host 1)" --rpc-port 3101
 node=(--node "$(host 1)")
-"$KEEP_PAST" "$(host 1)" 2 || die "snapshots cannot be turned on"
+"$SHORT_MINUTES" "$(host 1)" 2 || die "snapshots cannot be turned on"
 ts 1 config retention 1m:1h >/dev/null || die "no retention" # automatic snapshots last for 120 s
 has_snapshots() { ts 1 history | grep -q '\..*\.'; }
 wait_for 60 has_snapshots || die "no snapshot appears"

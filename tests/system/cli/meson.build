@@ -1,6 +1,6 @@
 foreach name : ['diff', 'help', 'lost_disk', 'paths', 'snapshot_arguments']
   test('cli_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system', timeout: 300,
-       env: {'KEEP_PAST': keep_past.full_path(), 'BUILD': meson.project_build_root()}, depends: keep_past)
+       env: {'SHORT_MINUTES': short_minutes.full_path(), 'BUILD': meson.project_build_root()}, depends: short_minutes)
 endforeach
 
 cli_tests = [

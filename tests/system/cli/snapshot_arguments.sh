@@ -10,7 +10,7 @@ export TZ=XXX-5 # must not change what a time without a zone means
 start_cluster 1
 start_mount m --seed "$(host 1)" --rpc-port 3101
 node=(--node "$(host 1)")
-"$KEEP_PAST" "$(host 1)" 2 || die "snapshots cannot be turned on"
+"$SHORT_MINUTES" "$(host 1)" 2 || die "snapshots cannot be turned on"
 has_snapshots() { ts 1 history | grep -q '\..*\.'; }
 wait_for 60 has_snapshots || die "no snapshot appears"
 ts 1 put docs/a one

@@ -5,7 +5,7 @@
 mkdir "$work/d1"
 mount -t tmpfs -o size=400m tmpfs "$work/d1" || die "no tmpfs"
 start_cluster 1
-"$KEEP_PAST" "$(host 1)" 2 || die "the minutes cannot be shortened"
+"$SHORT_MINUTES" "$(host 1)" 2 || die "the minutes cannot be shortened"
 status_says() { toystore status | grep "$1"; }
 leave_free() { fallocate -l "$(($(df --output=avail -B1M "$work/d1" | tail -n 1) - $1))M" "$work/d1/filler"; }
 is_in_snapshot() { toystore history "$1" | grep -q bytes; }

@@ -18,7 +18,7 @@ top=$work/mount
 mkdir "$top/docs" # older than the past
 head -c 12000000 /dev/urandom >"$top/docs/inside"
 sync "$top"
-"$KEEP_PAST" "$(host 1)" $minute_s || die "the past is not kept"
+"$SHORT_MINUTES" "$(host 1)" $minute_s || die "the past is not kept"
 
 has_moments() { ts "$1" history | grep -q '\..*\.'; } # with seconds
 gets_moments() { wait_for 2 has_moments "$1" || { next_minute && false; }; }

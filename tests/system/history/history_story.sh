@@ -9,7 +9,7 @@ repeat="SEED=$seed $0"
 start_cluster 5
 start_mount a --seed "$(host 1)" -o acl
 start_mount b --seed "$(host 2)" -o acl
-"$KEEP_PAST" "$(host 1)" 2 || die "the past is not kept"
+"$SHORT_MINUTES" "$(host 1)" 2 || die "the past is not kept"
 has_moments() { ts "$1" history | grep -q '\..*\.'; } # with seconds
 for i in 1 2 3 4 5; do
     wait_for 60 has_moments "$i" || die "node $i has no moment that can be read"

@@ -4,7 +4,7 @@
 # shellcheck source=tests/system/classes/common.sh
 . "$(dirname "$0")/../classes/common.sh"
 start_s3_cluster 1 --http 8001
-"$KEEP_PAST" "$(host 1)" 2 || die "the minutes cannot be shortened"
+"$SHORT_MINUTES" "$(host 1)" 2 || die "the minutes cannot be shortened"
 has_short_minutes() { toystore history | grep -q '\..*\.'; }
 wait_for 60 has_short_minutes || die "no snapshot is listed"
 says 0 "" config retention 1m:110m

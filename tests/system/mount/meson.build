@@ -48,7 +48,7 @@ mount_tests = [
 ]
 foreach name : mount_tests
   test('mount_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
-       priority: name == 'ends' ? 1 : 0, env: system_env + {'KEEP_PAST': keep_past.full_path()}, depends: keep_past)
+       priority: name == 'ends' ? 1 : 0, env: system_env + {'SHORT_MINUTES': short_minutes.full_path()}, depends: short_minutes)
 endforeach
 
 test('mount_congested_unmount', bash, args: [files('slow_unmount.sh'), 'long'], suite: 'system', timeout: 600,

@@ -8,7 +8,7 @@ start_mount m --seed "$(host 1)"
 at=$work/m/.toystore/at
 mkdir "$work/m/d" "$work/part" "$work/bound"
 echo text >"$work/m/d/f"
-"$KEEP_PAST" "$(host 1)" 1 || die "history does not start" # with minutes of one second
+"$SHORT_MINUTES" "$(host 1)" 1 || die "history does not start" # with minutes of one second
 ts 1 config retention 1m:9m >/dev/null || die "config retention"
 
 automatic() { ts 1 history | awk '/^20/ && NF == 1 { print $1 }'; }

@@ -14,7 +14,7 @@
 struct worker {
     struct fs_config config;
     struct fs *fs;
-    struct snapshot_fs *pasts;
+    struct snapshot_fs *snapshots;
     struct change_feed *feed;
     struct feed_watch *watches;
     size_t watch_count;
@@ -36,7 +36,7 @@ static inline struct worker worker_new(bool checks_invariants)
                    .thresholds = {.patches = 1, .record_extents = 4, .top_extents = 4}}};
     worker.config.face.checks_invariants = checks_invariants;
     worker.fs = fs_new(&worker.config);
-    worker.pasts = snapshot_fs_new(worker.fs, &worker.config, false);
+    worker.snapshots = snapshot_fs_new(worker.fs, &worker.config, false);
     worker.feed = change_feed_new(&(struct change_feed_config){.fs = worker.fs});
     return worker;
 }
@@ -48,7 +48,7 @@ static inline bool worker_read(struct worker *worker, const struct handover_sess
     struct state_io watches = {.in = session->watches};
     fs_handover_state(&files, worker->fs);
     if (!files.has_failed)
-        snapshot_fs_state(&views, worker->pasts);
+        snapshot_fs_state(&views, worker->snapshots);
     change_feed_state(&watches, worker->feed, &worker->watches, &worker->watch_count);
     return !files.has_failed && !views.has_failed && !watches.has_failed;
 }
@@ -58,7 +58,7 @@ static inline void worker_write(struct worker *worker, struct buf *out)
     static char path[] = "/path";
     struct buf files = {0}, views = {0}, watches = {0};
     fs_handover_state(&(struct state_io){.out = &files}, worker->fs);
-    snapshot_fs_state(&(struct state_io){.out = &views}, worker->pasts);
+    snapshot_fs_state(&(struct state_io){.out = &views}, worker->snapshots);
     change_feed_state(&(struct state_io){.out = &watches}, worker->feed, &worker->watches,
                       &worker->watch_count);
     struct handover_state state = {.launch = {.executable = path, .mountpoint = path},
@@ -83,9 +83,9 @@ static inline void worker_free(struct worker *worker)
     }
     do
         pass_ms(1);
-    while (!fs_idle(worker->fs) || !snapshot_fs_is_idle(worker->pasts));
+    while (!fs_idle(worker->fs) || !snapshot_fs_is_idle(worker->snapshots));
     change_feed_free(worker->feed);
-    snapshot_fs_free(worker->pasts);
+    snapshot_fs_free(worker->snapshots);
     fs_free(worker->fs);
     free(worker->watches);
 }

@@ -88,7 +88,7 @@ static void pack_value(const struct core *core, struct store_payload *payload,
 
 static uint64_t time_of(struct core *core, const struct toystore_request *request)
 {
-    if (!protocol_allows(core, PROTOCOL_PAST))
+    if (!protocol_allows(core, PROTOCOL_SNAPSHOTS))
         return 0;
     if (request->after != 0)
         return request->after;

@@ -4,54 +4,58 @@
  * Once any read has found that the snapshot is gone, the view is gone for good, and all its answers
  * must become ESTALE. The file layer cannot ensure this itself: it takes a stale read for a file
  * that was replaced, and goes on. */
-#ifndef TOYSTORE_FS_MOUNT_PAST_VIEW_H
-#define TOYSTORE_FS_MOUNT_PAST_VIEW_H
+#ifndef TOYSTORE_FS_MOUNT_MOUNTED_SNAPSHOT_H
+#define TOYSTORE_FS_MOUNT_MOUNTED_SNAPSHOT_H
 
 #include "fs/core/requests/fs.h"
 
-enum { PAST_VIEWS_MAX = 255 }; /* a node has eight bits for the number of its view */
+enum { MOUNTED_SNAPSHOTS_MAX = 255 }; /* a node has eight bits for the number of its view */
 
-struct past_view;
+struct mounted_snapshot;
 
 /* The parameters of a view. Everything that they point to must outlive the view. */
-struct past_view_config {
+struct mounted_snapshot_config {
     struct fs *present;
     const struct fs_config *config; /* of `present` */
     struct fs_memory *memory;
     uint64_t top;      /* the node in .toystore/at, which has been entered */
     struct slice name; /* of that node */
-    unsigned number;   /* from 1 to PAST_VIEWS_MAX; reused when the view is freed */
+    unsigned number;   /* from 1 to MOUNTED_SNAPSHOTS_MAX; reused when the view is freed */
     uint32_t serial;   /* not reused */
 };
 
-struct past_view *past_view_new(const struct past_view_config *config);
-void past_view_free(struct past_view *view); /* it must be idle; a hold is not released */
-struct fs *past_view_fs(const struct past_view *view);
-bool past_view_gone(const struct past_view *view);
-bool past_view_idle(const struct past_view *view); /* no request and no hold is under way */
+struct mounted_snapshot *mounted_snapshot_new(const struct mounted_snapshot_config *config);
+void mounted_snapshot_free(
+    struct mounted_snapshot *view); /* it must be idle; a hold is not released */
+struct fs *mounted_snapshot_fs(const struct mounted_snapshot *view);
+bool mounted_snapshot_gone(const struct mounted_snapshot *view);
+bool mounted_snapshot_idle(
+    const struct mounted_snapshot *view); /* no request and no hold is under way */
 
 /* These count a FUSE request in the view as begun and as ended. The view is not idle in between. */
-void past_view_request_begin(struct past_view *view);
-void past_view_request_end(struct past_view *view);
+void mounted_snapshot_request_begin(struct mounted_snapshot *view);
+void mounted_snapshot_request_end(struct mounted_snapshot *view);
 
 /* Starts taking the hold that keeps the snapshot from expiring, unless the view has it. If that
  * fails, reads go on without it, and a later call tries again. */
-void past_view_hold(struct past_view *view);
-void past_view_unhold(struct past_view *view);
+void mounted_snapshot_hold(struct mounted_snapshot *view);
+void mounted_snapshot_unhold(struct mounted_snapshot *view);
 /* If the snapshot's hold is being taken, returns true and calls `done` when that has succeeded or
  * failed. Otherwise, or if an earlier attempt has failed, returns false and does not call
  * `done`. */
-bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int error), void *arg);
+bool mounted_snapshot_wait_hold(struct mounted_snapshot *view, void (*done)(void *arg, int error),
+                                void *arg);
 
 /* ---- numbers, as the kernel and as the view's file system have them ---- */
-unsigned past_view_number(uint64_t kernel_node); /* 0: the node is in no view */
-uint64_t past_view_inner_node(uint64_t kernel_node);
-uint64_t past_view_kernel_node(const struct past_view *view, uint64_t node);
+unsigned mounted_snapshot_number(uint64_t kernel_node); /* 0: the node is in no view */
+uint64_t mounted_snapshot_inner_node(uint64_t kernel_node);
+uint64_t mounted_snapshot_kernel_node(const struct mounted_snapshot *view, uint64_t node);
 /* Returns the inode number that this snapshot shows for the file `ino`. It differs in each
  * snapshot, or cp and diff would take two versions for one file. */
-uint64_t past_view_ino(const struct past_view *view, uint64_t ino);
+uint64_t mounted_snapshot_ino(const struct mounted_snapshot *view, uint64_t ino);
 /* Returns the generation number to give the kernel for `node` in this view. It distinguishes a file
  * handle from one of an earlier view with the same number. */
-uint32_t past_view_generation(const struct past_view *view, uint64_t node, uint32_t generation);
+uint32_t mounted_snapshot_generation(const struct mounted_snapshot *view, uint64_t node,
+                                     uint32_t generation);
 
 #endif

@@ -1,5 +1,5 @@
-/* One snapshot in a mount; see past_view.h. */
-#include "mount/past_view.h"
+/* One snapshot in a mount; see mounted_snapshot.h. */
+#include "mount/mounted_snapshot.h"
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/backend_snapshot.h"
 #include "fs/core/store/snapshot.h"
@@ -21,8 +21,8 @@ enum hold_state {
     HOLD_TAKEN
 };
 
-struct past_view {
-    struct past_view_config config;
+struct mounted_snapshot {
+    struct mounted_snapshot_config config;
     struct backend_snapshot past;
     struct store_face face; /* of `past` */
     struct fs *fs;
@@ -35,7 +35,7 @@ struct past_view {
 
 /* ---- the end of the snapshot ---- */
 
-static void mark_gone(struct past_view *view)
+static void mark_gone(struct mounted_snapshot *view)
 {
     if (view->gone)
         return;
@@ -44,7 +44,7 @@ static void mark_gone(struct past_view *view)
 }
 
 struct read {
-    struct past_view *view;
+    struct mounted_snapshot *view;
     toystore_done_fn *done;
     void *arg;
 };
@@ -61,7 +61,7 @@ static void read_on_result(void *arg, const struct toystore_result *result)
 static int view_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                        void *done_arg)
 {
-    struct past_view *view = container_of(arg, struct past_view, past);
+    struct mounted_snapshot *view = container_of(arg, struct mounted_snapshot, past);
     struct read *read = base_alloc(sizeof *read);
     *read = (struct read){view, done, done_arg};
     int error = view->face.submit(arg, request, read_on_result, read);
@@ -74,27 +74,27 @@ static int view_submit(void *arg, const struct toystore_request *request, toysto
 
 static void view_forget(void *arg, uint64_t parent, const char *name)
 {
-    const struct past_view *view = arg;
+    const struct mounted_snapshot *view = arg;
     const struct fs_config *config = view->config.config;
-    config->forget(config->arg, past_view_kernel_node(view, parent), name);
+    config->forget(config->arg, mounted_snapshot_kernel_node(view, parent), name);
 }
 
 static bool view_mounted(void *arg, struct slice name)
 {
-    const struct fs_config *config = ((const struct past_view *)arg)->config.config;
+    const struct fs_config *config = ((const struct mounted_snapshot *)arg)->config.config;
     return config->mounted(config->arg, name);
 }
 
 static void view_log(void *arg, int level, const char *line)
 {
-    const struct fs_config *config = ((const struct past_view *)arg)->config.config;
+    const struct fs_config *config = ((const struct mounted_snapshot *)arg)->config.config;
     config->log(config->arg, level, line);
 }
 
-struct past_view *past_view_new(const struct past_view_config *config)
+struct mounted_snapshot *mounted_snapshot_new(const struct mounted_snapshot_config *config)
 {
     const struct fs_config *present = config->config;
-    struct past_view *view = base_alloc(sizeof *view);
+    struct mounted_snapshot *view = base_alloc(sizeof *view);
     view->config = *config;
     view->past = (struct backend_snapshot){.now = present->face,
                                            .at_us = fs_snapshot_time(config->present, config->top)};
@@ -118,39 +118,39 @@ struct past_view *past_view_new(const struct past_view_config *config)
     return view;
 }
 
-void past_view_free(struct past_view *view)
+void mounted_snapshot_free(struct mounted_snapshot *view)
 {
-    assert(past_view_idle(view));
+    assert(mounted_snapshot_idle(view));
     fs_free(view->fs);
     free(view);
 }
 
-struct fs *past_view_fs(const struct past_view *view)
+struct fs *mounted_snapshot_fs(const struct mounted_snapshot *view)
 {
     return view->fs;
 }
 
-bool past_view_gone(const struct past_view *view)
+bool mounted_snapshot_gone(const struct mounted_snapshot *view)
 {
     return view->gone;
 }
 
-static bool is_taking(const struct past_view *view)
+static bool is_taking(const struct mounted_snapshot *view)
 {
     return view->hold == HOLD_TAKING || view->hold == HOLD_UNWANTED;
 }
 
-bool past_view_idle(const struct past_view *view)
+bool mounted_snapshot_idle(const struct mounted_snapshot *view)
 {
     return view->requests == 0 && !is_taking(view) && fs_idle(view->fs);
 }
 
-void past_view_request_begin(struct past_view *view)
+void mounted_snapshot_request_begin(struct mounted_snapshot *view)
 {
     view->requests++;
 }
 
-void past_view_request_end(struct past_view *view)
+void mounted_snapshot_request_end(struct mounted_snapshot *view)
 {
     assert(view->requests > 0);
     view->requests--;
@@ -158,12 +158,12 @@ void past_view_request_end(struct past_view *view)
 
 /* ---- the hold ---- */
 
-static void hold_end(struct past_view *view, enum toystore_status status)
+static void hold_end(struct mounted_snapshot *view, enum toystore_status status)
 {
     bool wanted = view->hold == HOLD_TAKING;
     view->hold = status == TOYSTORE_OK ? HOLD_TAKEN : HOLD_NONE;
     if (!wanted)
-        past_view_unhold(view);
+        mounted_snapshot_unhold(view);
     if (status == TOYSTORE_EXPIRED) {
         mark_gone(view);
     } else if (status != TOYSTORE_OK) {
@@ -184,12 +184,12 @@ static void hold_on_result(void *arg, const struct toystore_result *result)
     hold_end(arg, result->status);
 }
 
-void past_view_hold(struct past_view *view)
+void mounted_snapshot_hold(struct mounted_snapshot *view)
 {
     bool rests =
         view->hold_failed_ns != 0 && fs_now_ns(view->fs) - view->hold_failed_ns < HOLD_RETRY_NS;
     if (view->gone) {
-        past_view_unhold(view);
+        mounted_snapshot_unhold(view);
     } else if (view->hold == HOLD_UNWANTED) {
         view->hold = HOLD_TAKING;
     } else if (view->hold == HOLD_NONE && !rests) {
@@ -199,7 +199,7 @@ void past_view_hold(struct past_view *view)
     }
 }
 
-void past_view_unhold(struct past_view *view)
+void mounted_snapshot_unhold(struct mounted_snapshot *view)
 {
     if (view->hold == HOLD_TAKEN)
         snapshot_unhold(&view->past.now, view->past.at_us);
@@ -208,7 +208,8 @@ void past_view_unhold(struct past_view *view)
 
 /* Queues `done` and returns true while the snapshot's hold is being taken. After one failure it no
  * longer waits, or each open would take as long as that failure did. */
-bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int error), void *arg)
+bool mounted_snapshot_wait_hold(struct mounted_snapshot *view, void (*done)(void *arg, int error),
+                                void *arg)
 {
     if (view->hold != HOLD_TAKING || view->hold_failed_ns != 0)
         return false;
@@ -218,29 +219,30 @@ bool past_view_wait_hold(struct past_view *view, void (*done)(void *arg, int err
 
 /* ---- numbers ---- */
 
-unsigned past_view_number(uint64_t kernel_node)
+unsigned mounted_snapshot_number(uint64_t kernel_node)
 {
-    return kernel_node >> VIEW_SHIFT & PAST_VIEWS_MAX;
+    return kernel_node >> VIEW_SHIFT & MOUNTED_SNAPSHOTS_MAX;
 }
 
-uint64_t past_view_inner_node(uint64_t kernel_node)
+uint64_t mounted_snapshot_inner_node(uint64_t kernel_node)
 {
-    return kernel_node & ~((uint64_t)PAST_VIEWS_MAX << VIEW_SHIFT);
+    return kernel_node & ~((uint64_t)MOUNTED_SNAPSHOTS_MAX << VIEW_SHIFT);
 }
 
-uint64_t past_view_kernel_node(const struct past_view *view, uint64_t node)
+uint64_t mounted_snapshot_kernel_node(const struct mounted_snapshot *view, uint64_t node)
 {
     return node == FS_ROOT ? view->config.top : node | (uint64_t)view->config.number << VIEW_SHIFT;
 }
 
-uint64_t past_view_ino(const struct past_view *view, uint64_t ino)
+uint64_t mounted_snapshot_ino(const struct mounted_snapshot *view, uint64_t ino)
 {
     if (ino == FS_ROOT) /* as in the listing of .toystore/at, where the kernel searches for it */
         return fs_inode_number(view->config.present, view->config.top);
     return ino ^ (hash64(slice_of(&view->past.at_us, sizeof view->past.at_us)) | 2);
 }
 
-uint32_t past_view_generation(const struct past_view *view, uint64_t node, uint32_t generation)
+uint32_t mounted_snapshot_generation(const struct mounted_snapshot *view, uint64_t node,
+                                     uint32_t generation)
 {
     return node == FS_ROOT ? generation : (generation + 2 * view->config.serial) & INT32_MAX;
 }

@@ -1,6 +1,7 @@
-/* rift_warnings: see rift_warnings.h. The remedies have no command that changes the members: only
- * an administrator knows which history is meant, and either may have the only copy of a file. */
-#include "core/report/rift_warnings.h"
+/* divergence_warnings: see divergence_warnings.h. The remedies have no command that changes the
+ * members: only an administrator knows which history is meant, and either may have the only copy of
+ * a file. */
+#include "core/report/divergence_warnings.h"
 
 #include "base/quote.h"
 #include "core/view/lineage.h"
@@ -43,25 +44,26 @@ static void warn_of_unconfirmed(const struct health_sink *sink, const struct mem
                 quote_name(ahead->name), where(ahead), quote_name(behind->name));
 }
 
-static void warn_of_rift(const struct core *core, const struct lineage_rift *rift, const void *sink)
+static void warn_of_divergence(const struct core *core, const struct lineage_divergence *divergence,
+                               const void *sink)
 {
-    switch (rift->kind) {
-    case RIFT_PEER_ABANDONED:
-        warn_of_abandoned(sink, &rift->peer);
+    switch (divergence->kind) {
+    case DIVERGENCE_PEER_ABANDONED:
+        warn_of_abandoned(sink, &divergence->peer);
         break;
-    case RIFT_SELF_ABANDONED:
+    case DIVERGENCE_SELF_ABANDONED:
         warn_of_abandoned(sink, &core->self);
         break;
-    case RIFT_SELF_BEHIND:
-        warn_of_unconfirmed(sink, &core->self, &rift->peer);
+    case DIVERGENCE_SELF_BEHIND:
+        warn_of_unconfirmed(sink, &core->self, &divergence->peer);
         break;
-    case RIFT_PEER_BEHIND:
-        warn_of_unconfirmed(sink, &rift->peer, &core->self);
+    case DIVERGENCE_PEER_BEHIND:
+        warn_of_unconfirmed(sink, &divergence->peer, &core->self);
         break;
     }
 }
 
-void rift_warnings_find(const struct core *core, const struct health_sink *sink)
+void divergence_warnings_find(const struct core *core, const struct health_sink *sink)
 {
-    lineage_for_each_rift(core, warn_of_rift, sink);
+    lineage_for_each_divergence(core, warn_of_divergence, sink);
 }

@@ -1,4 +1,4 @@
-/* publish_firm: the publication steps that sync data. A version that replaces a published one
+/* publish_sync: the publication steps that sync data. A version that replaces a published one
  * refers only to durable chunks, so that a power cut leaves the old or the new version intact. Any
  * mount may have synced the old one.
  *

@@ -1,4 +1,4 @@
-/* keep_past HOST SECONDS: switches snapshots on, with minutes of that many seconds.
+/* short_minutes HOST SECONDS: switches snapshots on, with minutes of that many seconds.
  *
  * It overwrites the settings, which no command does, and a node may take 10 s to read them. The
  * snapshots of that time lack versions, so write only when every node lists short minutes. */
@@ -20,7 +20,7 @@ static void put(void *arg, const struct toystore_result *result)
 
 int main(int argc, char **argv)
 {
-    char error[200] = "usage: keep_past HOST SECONDS";
+    char error[200] = "usage: short_minutes HOST SECONDS";
     struct toystore_config config;
     struct toystore *node = NULL;
     toystore_config_init(&config);
@@ -30,7 +30,7 @@ int main(int argc, char **argv)
                  toystore_new(&config, &node, error, sizeof error) == 0 &&
                  toystore_start(node) == 0 && toystore_wait_ready(node, 20000) == 0;
     if (!ready) {
-        fprintf(stderr, "keep_past: %s\n", error);
+        fprintf(stderr, "short_minutes: %s\n", error);
         return 1;
     }
     struct buf value = {0};
