@@ -54,7 +54,7 @@ wire_sources = files(
 wire_lib = static_library('wire', wire_sources, include_directories: include, link_with: base_lib,
   dependencies: msgpack.partial_dependency(includes: true, compile_args: true), pic: true)
 
-# Pure: no file of this room knows of a node.
+# Pure: no file of this module knows of a node.
 rules_names = [
   'rules/access_scope.c',
   'rules/admin_list.c',
@@ -457,7 +457,7 @@ news_source = files('core/swim/news.c') # linked with the command line too
 core_lib = static_library('core', core_sources, include_directories: include,
   link_with: [rules_lib, wire_lib, base_lib], pic: true)
 
-# Who has the secret: no file of this room knows of a node, nor of a socket.
+# Authentication and encryption: no file of this module knows of a node, nor of a socket.
 secret_lib = static_library('secret', files(
   'secret/certificate.c',
   'secret/guard.c',
