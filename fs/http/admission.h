@@ -1,4 +1,5 @@
-/* admission: the passwords and the certificate of a server, and their renewal. */
+/* The passwords and the TLS certificate of an HTTP or S3 server, reloaded when their files
+ * change. */
 #ifndef TOYSTORE_FS_HTTP_ADMISSION_H
 #define TOYSTORE_FS_HTTP_ADMISSION_H
 
@@ -11,11 +12,16 @@
 
 /* ---- credentials.c: the certificate and key for HTTPS ---- */
 struct credentials {
-    char *certificate, *key; /* PEM; NULL for plain HTTP */
-    /* From the members' Ed25519 authority, for clients whose ca.crt has only that. May be NULL. */
+    char *certificate, *key; /* TLS certificate and private key as PEM; NULL for plain HTTP */
+    /* A second certificate and key, issued by the cluster members' Ed25519 authority, for clients
+     * whose ca.crt has only that authority. NULL if there is none. */
     char *member_certificate, *member_key;
-    int address_error; /* of getifaddrs(): the certificate lacks some addresses */
-    X509 *names;       /* the certificate of --http-cert, whose host names are accepted */
+    /* Negative errno if getifaddrs() failed, so that the certificate lacks some of this host's
+     * addresses; else 0. */
+    int address_error;
+    /* The parsed --http-cert certificate, whose host names requests may use; NULL without that
+     * option. */
+    X509 *names;
 };
 /* Reads the certificate and key for HTTPS from `file`, the value of `option`. Returns 0, or a
  * negative errno with a message that names the option. */
@@ -33,20 +39,25 @@ enum admission_server { ADMISSION_HTTP, ADMISSION_S3, ADMISSION_SERVERS };
 
 struct admission_config {
     enum admission_server server;
-    const char *secret_file, *certificate_file; /* NULL: none */
-    const char *certificate_option;             /* a literal, for messages: "--http-cert" */
+    /* Paths of the cluster secret and of the TLS certificate; NULL: no such file. */
+    const char *secret_file, *certificate_file;
+    /* Name of the certificate's option, for messages: a literal such as "--http-cert". */
+    const char *certificate_option;
 };
 
 struct admission {
     enum admission_server server;
     const char *certificate_option;
-    char *passwords[SECRETS_MAX]; /* one for each secret */
-    char *rights[SECRETS_MAX];    /* from secret_of_rights() */
-    unsigned password_count;      /* 0: no password is required */
-    char host[300];               /* the configured listening address */
+    char *passwords[SECRETS_MAX]; /* the password derived from each cluster secret */
+    /* For each cluster secret, the key from which limited passwords are derived
+     * (secret_of_rights()). */
+    char *rights[SECRETS_MAX];
+    unsigned password_count; /* entries in `passwords` and `rights`; 0: no password is required */
+    char host[300];          /* the configured listening address */
     struct credentials credentials;
-    struct toystore *node;                /* for logging invalid files */
-    char *secret_file, *certificate_file; /* the source files; NULL: none */
+    struct toystore *node; /* the node whose log gets warnings about invalid files */
+    /* Paths from which the secret and the certificate are reloaded; NULL: no such file. */
+    char *secret_file, *certificate_file;
     struct text_stamp secret_seen, certificate_seen;
     uint64_t looked_ns;
 };

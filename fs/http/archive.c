@@ -1,6 +1,6 @@
 /* GET /DIR/?tar: a directory tree as a tar file, produced while it is sent.
  *
- * Each archive_pull() that finds nothing to send starts one step: look at the next entry of the
+ * Each archive_pull() that finds nothing to send starts one step: examine the next entry of the
  * walk, or read one piece of a file. A file that has been removed since it was listed is left out.
  * Any other error breaks the connection, as does the removal of the whole tree, so that a partial
  * archive is recognizable. */
@@ -16,10 +16,12 @@
 
 struct archive {
     struct walker *walker;
-    const struct walk_step *step; /* the current entry; NULL while the walker is awaited */
-    bool is_walker_counted;       /* a busy walker counts as one call of the exchange */
-    bool has_top_page;            /* the first page of the top directory has begun */
-    bool may_lack_entries;        /* it has needed another listing, or has missed an entry */
+    /* The current entry of the tree walk; NULL while waiting for the next. */
+    const struct walk_step *step;
+    bool is_walker_counted; /* true while the busy walker counts as one call in exchange->asked */
+    bool has_top_page; /* true once the listing of the top directory has begun its first page */
+    /* True if the top directory needed another listing, or an entry has vanished. */
+    bool may_lack_entries;
     bool ended;
 };
 

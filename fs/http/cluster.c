@@ -19,7 +19,7 @@ enum {
     REUSE_MAX_MS = 5000,
     CURRENT_MS = 20000, /* older evidence counts as unknown */
     BACKGROUND_PAUSE_MS = 3000,
-    BACKGROUND_MS = 5 * 60000 /* after the last scrape */
+    BACKGROUND_MS = 5 * 60000 /* background refreshes stop this long after the last scrape */
 };
 
 struct waiter {
@@ -27,20 +27,21 @@ struct waiter {
     struct exchange *exchange;
     cluster_reply_fn *reply;
     uint64_t since_ms; /* a refresh that began then, or later, is recent enough */
-    uint64_t timer;    /* ends a scrape's wait; else 0 */
+    uint64_t timer;    /* the timer that ends a scrape's wait; 0 for other requests */
     struct cluster_cache *cache;
 };
 
 struct cluster_cache {
     struct toystore **node;
     struct list waiters;
-    unsigned open_steps;             /* of the running refresh; 0: there is none */
-    uint64_t began_ms;               /* of the latest refresh */
-    struct cluster_report *evidence; /* of the running refresh */
+    unsigned open_steps; /* unfinished steps of the running refresh; 0: none is running */
+    uint64_t began_ms;   /* start time of the latest refresh */
+    /* The members' status reports, as read by the running refresh. */
+    struct cluster_report *evidence;
     struct verdict_records records;
-    uint64_t records_ms; /* the start of the refresh that has read them */
+    uint64_t records_ms; /* start time of the refresh that read `records` */
     struct verdict verdict;
-    uint64_t verdict_ms; /* likewise */
+    uint64_t verdict_ms; /* start time of the refresh that made `verdict` */
     bool was_slow;       /* the last refresh took longer than GRACE_MS */
     uint64_t scraped_ms, background_timer;
 };

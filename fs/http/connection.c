@@ -20,21 +20,25 @@
 enum {
     IDLE_TIMEOUT_S = 60,
     SEND_SIZE = 256 * 1024,
-    THREAD_WAIT_MS = 1, /* for the socket; a slow client must not occupy a thread */
+    /* Longest wait of a bulk thread for the socket, so that a slow client does not occupy the
+     * thread. */
+    THREAD_WAIT_MS = 1,
     THREAD_TURN_MS = 5
 };
 
 /* The state of whichever thread runs libmicrohttpd. */
 struct transfer {
     struct MHD_Daemon *daemon;
-    struct MHD_Connection *mhd; /* NULL once it is closed */
+    struct MHD_Connection *mhd; /* libmicrohttpd's connection; NULL once it is closed */
     bool is_suspended;
-    char *target; /* of the latest request line */
+    char *target; /* the URL of the latest request line */
 
-    struct blob *incoming, *outgoing; /* pieces, or NULL */
-    size_t filled, taken;             /* bytes of these */
+    /* The body pieces being received and being sent; NULL: none. */
+    struct blob *incoming, *outgoing;
+    size_t filled, taken; /* bytes received into `incoming`, and bytes consumed from `outgoing` */
     enum { BODY_NOT_BEGUN, BODY_ARRIVING, BODY_ENDED } body;
-    uint64_t body_left; /* as announced, after `incoming`; it only sizes the pieces */
+    /* Announced body bytes that follow `incoming`; used only to size the pieces. */
+    uint64_t body_left;
 
     /* Not yet reported to the server or the listener. */
     size_t sent, received;
@@ -51,10 +55,10 @@ struct connection {
     bool is_watched, lingers;
     uint64_t timer;
 
-    void *request;          /* the server's, or NULL */
-    bool is_waiting;        /* for connection_resume() */
-    uint64_t idle_since_ns; /* without a request */
-    int queued_bytes;       /* in the socket's send buffer, at the last check of the timeout */
+    void *request;          /* the server's state for the current request; NULL: none */
+    bool is_waiting;        /* true while the request waits for connection_resume() */
+    uint64_t idle_since_ns; /* time since which the connection has had no request */
+    int queued_bytes;       /* bytes in the socket's send buffer at the last timeout check */
 
     bool is_lent;
     struct job job;

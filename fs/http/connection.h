@@ -2,9 +2,10 @@
  *
  * Each connection has its own instance of libmicrohttpd, so that it can change threads. The node's
  * loop runs it for headers and small bodies. For each piece of a body over 32 KiB, the loop lends
- * it to a bulk thread, which does the socket calls, the TLS and the copying.
+ * it to a worker thread (a *bulk thread*), which does the socket calls, the TLS and the copying.
  *
- * A server sees none of that: its handlers run on the loop, and get and give bodies as blobs. */
+ * These threads are hidden from the server: its handlers run on the loop, and exchange bodies as
+ * blobs. */
 #ifndef TOYSTORE_FS_HTTP_CONNECTION_H
 #define TOYSTORE_FS_HTTP_CONNECTION_H
 
@@ -24,18 +25,19 @@ enum { CONNECTION_PIECE_SIZE = 1 << 20 };
 
 struct request_line {
     const char *method, *version;
-    const char *target; /* as it was sent */
-    const char *path;   /* decoded, and without the query */
+    const char *target; /* the request target (URL) as the client sent it */
+    const char *path;   /* the URL's path, percent-decoded and without the query */
 };
 
 enum pull_result {
     PULL_PIECE,
-    PULL_WAIT, /* the handler is called again after connection_resume() */
-    PULL_END,  /* of a response of unknown size */
+    PULL_WAIT, /* no piece is ready; `on_pull` is called again after connection_resume() */
+    PULL_END,  /* a response body of unknown size has ended */
     PULL_BROKEN
 };
 
-/* `request` is the result of `on_headers`. */
+/* A server's callbacks for one HTTP request. Each `request` argument is the value that `on_headers`
+ * returned. */
 struct request_handlers {
     void *(*on_headers)(void *server, struct connection *connection,
                         const struct request_line *line);
@@ -43,22 +45,25 @@ struct request_handlers {
      * resumed. It may queue a response, or wait. If the first call does neither, libmicrohttpd
      * sends "100 Continue", and takes no response until the body has ended. */
     enum MHD_Result (*on_step)(void *request);
-    /* Returns true if the next piece of the body may be received; if not, it is asked again after
-     * connection_resume(). */
+    /* Returns true if the next piece of the request's body may be received. After false, it is
+     * called again after connection_resume(). */
     bool (*has_room)(void *request);
-    /* Takes over a piece of the body. Returns false to close the connection. */
+    /* Takes ownership of a piece of the request's body. Returns false to close the connection. */
     bool (*on_piece)(void *request, struct blob *piece);
-    /* Returns the next piece of a connection_response(), not empty, for the connection to own. */
+    /* Supplies the next piece of the body of a connection_response(). The piece must not be empty,
+     * and the connection takes ownership of it. */
     enum pull_result (*on_pull)(void *request, struct blob **ret);
     /* Reports how many bytes of the bodies were sent and received since the last call. */
     void (*on_transferred)(void *request, size_t sent, size_t received);
-    /* The last call: the response has been sent, or the connection is closed. */
+    /* The last callback of a request: the response has been sent, or the connection is closed. */
     void (*on_ended)(void *request);
 };
 
 struct connection_config {
-    gnutls_certificate_retrieve_function3 *certificate; /* for HTTPS; NULL: plain HTTP */
-    size_t memory; /* per connection, for the headers and for each read from the socket */
+    /* Supplies the TLS certificate for HTTPS; NULL: plain HTTP. */
+    gnutls_certificate_retrieve_function3 *certificate;
+    /* Buffer bytes per connection, for the headers and for each read from the socket. */
+    size_t memory;
     const struct request_handlers *handlers;
     void *server;
     bool is_closing; /* set by the listener: each response ends its connection */
@@ -79,7 +84,8 @@ enum MHD_Result connection_respond(struct connection *connection, unsigned statu
                                    struct MHD_Response *response);
 /* Suspends the request until connection_resume(). Call it only in `on_step`. */
 void connection_wait(struct connection *connection);
-/* Resumes a suspended request in the next turn of the loop. Does nothing for any other request. */
+/* Resumes a suspended request in the next iteration of the event loop. Does nothing for any other
+ * request. */
 void connection_resume(struct connection *connection);
 /* Keeps the socket open for a while after the response, and discards its input. Use it for a
  * response that is sent before the request's body was read. Closing at once would reset the
@@ -100,14 +106,15 @@ bool connection_is_supported(const struct connection_config *config);
 struct connection *connection_open(struct toystore *node, const struct connection_config *config,
                                    int fd, const struct sockaddr_storage *client,
                                    connection_closed_fn *on_closed, void *arg);
-/* Returns the socket, or -1 while a bulk thread may close it. */
+/* Returns the connection's socket, or -1 while the connection is lent to a worker thread, which may
+ * close it. */
 int connection_socket(const struct connection *connection);
 /* Returns how long the connection has been without a request, or 0 during one. */
 uint64_t connection_idle_ns(const struct connection *connection, uint64_t now_ns);
 /* Closes the connection from a timer if it has been silent for too long. */
 void connection_check_timeout(struct connection *connection);
-/* Shuts the socket down, which aborts a request in progress. Does nothing while a bulk thread has
- * the connection, so repeat the call. */
+/* Shuts the socket down, which aborts a request in progress. Does nothing while the connection is
+ * lent to a worker thread, so repeat the call. */
 void connection_break(struct connection *connection);
 /* Ends the request and frees the connection, without calling `on_closed`. Call it only after the
  * node has been freed. */

@@ -1,3 +1,4 @@
+/* Percent-encoding and decoding of URLs and form fields; see escape.h. */
 #include "http/escape.h"
 
 bool escape_decode(struct slice text, char plus, struct buf *out)

@@ -33,44 +33,54 @@ struct exchange {
     struct http *http;
     struct connection *connection;
     enum http_method method;
-    char *path; /* decoded, without its first slash */
-    char *host; /* from an absolute request target, else from the header Host; may be NULL */
-    bool tree;  /* requested below HTTP_TREE; that prefix is removed from `path` */
+    char *path; /* the URL's path, percent-decoded and without its leading slash */
+    /* Host name from an absolute request target, else from the Host header; NULL if there is
+     * neither. */
+    char *host;
+    /* True if the URL is below HTTP_TREE, the read-only view for copying trees; that prefix is
+     * removed from `path`. */
+    bool tree;
     uint64_t began_ns;
-    char client[INET6_ADDRSTRLEN]; /* its address */
+    char client[INET6_ADDRSTRLEN]; /* the client's IP address, as text */
 
-    struct blob *body;  /* received, but not consumed yet; or NULL */
-    uint64_t body_size; /* as announced; UINT64_MAX: unknown */
+    struct blob *body; /* request body bytes that are received but not yet consumed; NULL: none */
+    /* Bytes in the request's body, as announced by the client; UINT64_MAX: unknown. */
+    uint64_t body_size;
     enum { EXCHANGE_HEADERS, EXCHANGE_BODY, EXCHANGE_RECEIVED } phase;
 
-    struct MHD_Response *response; /* NULL until there is one */
+    struct MHD_Response *response; /* the response to send; NULL until it has been created */
     unsigned status;
-    bool answered; /* the response was given to libmicrohttpd */
+    bool answered; /* true once the response has been queued in libmicrohttpd */
 
-    bool waits;     /* until exchange_wake() */
-    unsigned asked; /* requests to the node and calls of the vfs that are in progress */
-    bool gone;      /* the client has disconnected, or has the whole response */
+    bool waits;     /* true while the request is suspended, until exchange_wake() */
+    unsigned asked; /* number of node requests and vfs calls in progress for this request */
+    bool gone;      /* true once the client has disconnected, or has the whole response */
 
-    struct snapshot_view *snapshot; /* that is being read; NULL: the current files */
-    struct versions *versions;      /* of a file whose versions are being listed; else NULL */
+    /* The snapshot that the request reads; NULL: the current files. */
+    struct snapshot_view *snapshot;
+    /* State of a listing of a file's versions; NULL for other requests. */
+    struct versions *versions;
 
-    struct vfs *vfs;            /* see exchange_call() */
-    struct vfs_file *file;      /* the file being sent or received */
-    uint64_t offset, end;       /* in the file: the next byte, and the end of the range to send */
-    bool streams;               /* the body is stored while it arrives */
-    enum vfs_existing existing; /* how the preconditions bind a write */
+    struct vfs *vfs;       /* the request's own file system instance; get it with exchange_call() */
+    struct vfs_file *file; /* the file being sent or received */
+    /* File offsets of the next byte to transfer, and of the end of the range to send. */
+    uint64_t offset, end;
+    bool streams; /* true if the request's body is written to the file while it arrives */
+    /* Whether the write may replace an existing file, as the preconditions decide. */
+    enum vfs_existing existing;
     struct vfs_condition condition;
 
-    struct rows *rows;       /* of a directory whose listing is being read; else NULL */
-    struct archive *archive; /* that is being sent; else NULL */
+    struct rows *rows; /* entries read so far for a directory listing; NULL for other requests */
+    struct archive *archive; /* state of the tar file that is being sent; NULL for other requests */
     struct blob *piece;      /* the next bytes of the response, or NULL */
-    bool broken;             /* the rest of the response cannot be sent */
+    bool broken; /* true after a failure that prevents sending the rest of the response */
 };
 
-/* Resumes the exchange. If the client has disconnected, this may free it. */
+/* Resumes a suspended HTTP request. If the client has disconnected, this may free `exchange`. */
 void exchange_wake(struct exchange *exchange);
-/* Headers and arguments are available until a streamed body or the response begins. */
-const char *exchange_header(const struct exchange *exchange, const char *name); /* or NULL */
+/* Returns the value of a request header, or NULL if it is absent. Headers and query arguments are
+ * available until a streamed body or the response begins. */
+const char *exchange_header(const struct exchange *exchange, const char *name);
 /* Returns the decoded value of an argument in the URL's query, or NULL if it has none. */
 const char *exchange_argument(const struct exchange *exchange, const char *name);
 bool exchange_has_argument(const struct exchange *exchange, const char *name);
@@ -83,16 +93,17 @@ void reply_text(struct exchange *exchange, unsigned status, const char *type, st
 void reply_problem(struct exchange *exchange, unsigned status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void reply_header(struct exchange *exchange, const char *name, const char *value);
-void reply_error(struct exchange *exchange, int error); /* a negative errno */
+/* Sets the error response that corresponds to the negative errno `error`. */
+void reply_error(struct exchange *exchange, int error);
 void reply_failure(struct exchange *exchange, const struct vfs_result *result);
 
 /* ---- http.c ---- */
 struct toystore *http_node(struct http *http);
-/* Returns the vfs for a call that is about to be made. No other exchange uses it while this one
- * exists. The call's callback must begin with exchange_returned(). */
+/* Returns the request's vfs, and counts one call on it as in progress. No other request uses that
+ * vfs meanwhile. The call's callback must begin with exchange_returned(). */
 struct vfs *exchange_call(struct exchange *exchange);
-/* Makes the following calls read the snapshot with the time `time_us`. No call may be in progress,
- * and no file open. */
+/* Makes the request's later vfs calls read the snapshot with the time `time_us`. No call may be in
+ * progress, and no file open. */
 void exchange_read_snapshot(struct exchange *exchange, uint64_t time_us);
 /* Records that a vfs call has returned. Returns false if the client has gone; the exchange must
  * then not be used. */
@@ -133,7 +144,8 @@ void download_serve(struct exchange *exchange);
  * which must pass the result to download_took(). */
 void download_read(struct exchange *exchange, vfs_done_fn *done);
 void download_took(struct exchange *exchange, const struct vfs_result *result);
-/* Gives up the next piece of the file, and starts to read the one after it. */
+/* Passes ownership of the next piece of the file to the caller in *ret, and starts to read the
+ * piece after it. */
 enum pull_result download_pull(struct exchange *exchange, struct blob **ret);
 
 /* ---- upload.c: PUT and DELETE ---- */
@@ -144,23 +156,28 @@ void upload_body(struct exchange *exchange);
 
 /* ---- listing.c ---- */
 void listing_serve(struct exchange *exchange);
-void listing_free(struct rows *rows); /* may be NULL */
+/* Frees the entries of a directory listing. Accepts NULL. */
+void listing_free(struct rows *rows);
 /* ---- versions.c: the versions of a file in the snapshots ---- */
 void versions_serve(struct exchange *exchange);
-void versions_free(struct versions *versions); /* may be NULL */
+/* Frees the state of a listing of versions. Accepts NULL. */
+void versions_free(struct versions *versions);
 /* ---- archive.c: a directory tree as a tar file ---- */
 /* Replies with the directory at exchange->path, which has no trailing slash, as a tar file. */
 void archive_serve(struct exchange *exchange);
-/* Gives up the next piece of the archive, or starts to produce it. */
+/* Passes ownership of the next piece of the tar file to the caller in *ret, or starts to produce
+ * that piece. */
 enum pull_result archive_pull(struct exchange *exchange, struct blob **ret);
-void archive_free(struct archive *archive); /* may be NULL */
+/* Frees the state of a tar download. Accepts NULL. */
+void archive_free(struct archive *archive);
 /* ---- form.c: POST / with the fields key and value ---- */
 void form_serve(struct exchange *exchange);
 /* ---- control.c: .toystore/ ---- */
 void control_serve(struct exchange *exchange);
 /* ---- metrics.c ---- */
 void metrics_serve(struct exchange *exchange);
-void metrics_note(const struct exchange *exchange); /* records the duration and the outcome */
+/* Records the request's duration and outcome in the metrics. */
+void metrics_note(const struct exchange *exchange);
 /* Counts bytes of the response's and of the request's body as they are transferred. */
 void metrics_note_bytes(const struct exchange *exchange, size_t sent, size_t received);
 

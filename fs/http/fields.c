@@ -1,3 +1,4 @@
+/* Parses the fields `key` and `value` of a URL-encoded or multipart form; see fields.h. */
 #include "http/fields.h"
 
 #include "http/escape.h"

@@ -8,7 +8,7 @@
 struct fields {
     struct buf key, value;
     bool has_key, has_value;
-    bool malformed; /* also set if either field is given twice */
+    bool malformed; /* true if the form cannot be parsed, or has `key` or `value` twice */
 };
 
 /* Parses a URL-encoded or multipart form `body` into its fields `key` and `value`; other fields are

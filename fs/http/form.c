@@ -36,9 +36,9 @@ static void form_store(struct exchange *exchange, struct slice key, struct slice
 
 struct form {
     struct exchange *exchange;
-    char *type; /* NULL: the request cannot be a form */
+    char *type; /* the Content-Type header; NULL: the request cannot be a form */
     struct fields fields;
-    struct blob *value; /* a copy that the file layer can keep */
+    struct blob *value; /* a copy of the field `value`, which the file layer can keep */
 };
 
 static void form_decode(void *arg)

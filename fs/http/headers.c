@@ -1,3 +1,4 @@
+/* Parses and formats the values of HTTP headers; see headers.h. */
 #include "http/headers.h"
 
 #include <stdio.h>

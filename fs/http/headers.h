@@ -13,9 +13,11 @@ struct range {
     uint64_t first, count;
 };
 enum range_wants {
-    RANGE_WHOLE, /* the header is malformed, has another unit, or wants several parts: ignore it */
+    /* Send the whole file: the Range header is malformed, has another unit, or names several
+     * ranges. */
+    RANGE_WHOLE,
     RANGE_PART,
-    RANGE_NOTHING /* the file has none of the requested bytes: 416 */
+    RANGE_NOTHING /* the file has none of the requested bytes: reply with status 416 */
 };
 /* Parses a Range header for a file of `size` bytes. Sets *ret only for RANGE_PART, and then to a
  * non-empty range. */
@@ -26,18 +28,20 @@ enum range_wants range_read(struct slice header, uint64_t size, struct range *re
 enum { TAG_SIZE = 64 };
 /* Formats the entity tag of a version, including its quotes. */
 void tag_write(const struct toystore_op *version, char ret[TAG_SIZE]);
-/* Returns true if the header lists `tag` or is `*`. A weak tag matches only with `weakly`. */
+/* Returns true if the header lists the ETag `tag` or is `*`. A weak tag matches only with
+ * `weakly`. */
 bool tags_have(struct slice header, struct slice tag, bool weakly);
 
 enum tags_name {
-    TAGS_MALFORMED, /* or the tags name several versions */
+    TAGS_MALFORMED, /* the header is malformed, or its ETags name several versions */
     TAGS_VERSION,
-    TAGS_UNKNOWN /* no tag can be the version of any file */
+    TAGS_UNKNOWN /* none of the header's ETags can be the version of any file */
 };
-/* Extracts the single version that the header's tags name. Sets *ret only for TAGS_VERSION. */
+/* Extracts the single file version that the header's ETags name. Sets *ret only for
+ * TAGS_VERSION. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret);
 
-/* Returns true if the header is `*`, a list of tags, or one version without its quotes. */
+/* Returns true if the header is `*`, a list of ETags, or one version without its quotes. */
 bool tags_well_formed(struct slice header);
 
 /* ---- Last-Modified, If-Modified-Since, If-Unmodified-Since ---- */

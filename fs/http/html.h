@@ -16,12 +16,14 @@ void html_add_text(struct buf *out, const char *text);
 void html_add_link(struct buf *out, const char *before, const char *name, const char *after);
 void html_add_size_cell(struct buf *out, uint64_t size);
 void html_add_time_cell(struct buf *out, time_t at);
-/* Appends a link to each directory of the path `directory`, for a page whose URL is in it. */
+/* Appends breadcrumb links: one for each component of the path `directory`. The page's own URL must
+ * be in that directory. */
 void html_add_breadcrumbs(struct buf *out, const char *directory);
 
 /* Appends `template` up to `mark`, and advances *template past the mark. */
 void html_add_until(struct buf *out, struct slice *template, const char *mark);
-/* Replies with `text`, in which only the scripts and styles of `page` may run. */
+/* Replies with the HTML `text`, under a Content-Security-Policy that allows only the scripts and
+ * styles of `page`. */
 void html_reply(struct exchange *exchange, const struct http_page *page, struct slice text);
 /* Returns true if the request comes from a browser. */
 bool html_is_wanted(const struct exchange *exchange);

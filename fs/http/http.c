@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 struct http {
-    struct toystore *node; /* NULL once it has been freed */
+    struct toystore *node; /* the node that runs the server; NULL once it has been freed */
     struct vfs_pool pool;
     struct listener listener;
     struct admission admission;
@@ -391,7 +391,7 @@ void reply_problem(struct exchange *exchange, unsigned status, const char *forma
 static const struct {
     int error;
     unsigned status;
-    const char *text; /* NULL: use the message of the vfs */
+    const char *text; /* the error message for the client; NULL: use the message of the vfs */
 } error_rows[] = {
     {-ENOENT, 404, "no file or directory has this name"},
     {-EISDIR, 409, "this is a directory; its URL ends with a slash"},

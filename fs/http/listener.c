@@ -1,3 +1,5 @@
+/* Accepts the connections of one listening socket, bounds their number, and closes idle ones; see
+ * listener.h. */
 #include "http/listener.h"
 
 #include <arpa/inet.h>
@@ -8,12 +10,14 @@
 #include <unistd.h>
 
 enum {
-    CONNECTIONS_MAX = 256,    /* further ones wait in the listen queue */
-    DESCRIPTORS_PER_SLOT = 8, /* a connection has two, so two servers leave the store half */
+    CONNECTIONS_MAX = 256, /* open connections; further clients wait in the listen queue */
+    /* File descriptors budgeted per connection. Each uses two, so two servers leave half for the
+     * store. */
+    DESCRIPTORS_PER_SLOT = 8,
     ACCEPTS_A_TURN = 16,
     CHECK_MS = 500,
-    CHECK_FULL_MS = 10,    /* at the connection limit */
-    IDLE_FULL_MS = 1000,   /* idle time allowed at that limit */
+    CHECK_FULL_MS = 10,    /* interval between checks while at the connection limit */
+    IDLE_FULL_MS = 1000,   /* idle time allowed to a connection while at the connection limit */
     IDLE_CLOSING_MS = 250, /* after a longer pause, no request is likely to be on its way */
     LINGER_MS = 10000,
     LINGERING_MAX = 64

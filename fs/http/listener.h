@@ -7,7 +7,8 @@
 #include "http/listener_step.h"
 
 struct listener_address {
-    const char *option, *text; /* for messages: "--http", and its value */
+    /* Name and value of the address option, such as "--http", for messages. */
+    const char *option, *text;
     struct sockaddr_storage socket;
     char host[300];
 };
@@ -18,10 +19,10 @@ int listener_parse_address(const char *option, const char *text, struct listener
                            char *error, size_t error_size);
 
 struct listener {
-    struct toystore *node; /* NULL: not listening */
+    struct toystore *node; /* the node whose event loop serves the socket; NULL: not listening */
     struct connection_config config;
     int fd;
-    bool is_accepting; /* the socket is watched */
+    bool is_accepting; /* true while the event loop polls the socket for new connections */
     uint64_t timer;
     struct list clients, lingering;
     unsigned client_count, clients_max, lingering_count;
@@ -33,8 +34,8 @@ int listener_start(struct listener *listener, struct toystore *node,
                    const struct listener_address *address, const struct connection_config *config,
                    char *error, size_t error_size);
 
-/* Takes the step, and returns true if no connection is left. Call it on the node's thread, every
- * few milliseconds until then. Accepts a zeroed listener. */
+/* Applies the shutdown step `step`, and returns true if no connection is left. Call it on the
+ * node's thread, every few milliseconds until then. Accepts a zeroed listener. */
 bool listener_drain(struct listener *listener, enum listener_step step);
 
 /* Stops the server, which ends all requests and closes all connections. Call it after the node has

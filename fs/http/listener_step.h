@@ -1,12 +1,12 @@
-/* listener_step: the steps with which the HTTP or the S3 server ends. */
+/* The steps of a graceful shutdown of the HTTP or the S3 server. */
 #ifndef TOYSTORE_FS_HTTP_LISTENER_STEP_H
 #define TOYSTORE_FS_HTTP_LISTENER_STEP_H
 
 enum listener_step {
-    LISTENER_SERVES, /* may follow any step but LISTENER_CLOSES */
+    LISTENER_SERVES, /* accept connections as usual; may follow any step but LISTENER_CLOSES */
     LISTENER_PAUSES, /* new clients wait in the listen queue; connections end with their request */
     LISTENER_CLOSES, /* like LISTENER_PAUSES, but new clients are refused, permanently */
-    LISTENER_BREAKS  /* requests in progress are broken off */
+    LISTENER_BREAKS  /* requests in progress are aborted */
 };
 
 #endif

@@ -20,7 +20,8 @@ static const char *const kind_words[] = {"gauge", "counter", "histogram"};
 REPORTED_FIELDS(DECLARE_REPORTED)
 
 static const struct metric {
-    const char *field, *name; /* NULL: as the field */
+    /* The report's field, and the metric's name; a NULL name means the field's. */
+    const char *field, *name;
     enum metric_kind kind;
     unsigned unit;
     const char *help;

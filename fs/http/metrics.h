@@ -8,7 +8,8 @@ enum metric_kind { GAUGE, COUNTER, HISTOGRAM };
 
 struct metrics_page {
     struct buf out;
-    bool open_metrics; /* else the older text format */
+    /* True for the OpenMetrics format, false for Prometheus's older text format. */
+    bool open_metrics;
 };
 
 /* Sets the one function that appends further metrics to every page. */
@@ -25,7 +26,7 @@ void metrics_add_label(struct metrics_page *page, const char *text);
 enum { DURATION_BOUNDS = 13 };
 struct durations {
     uint64_t within[DURATION_BOUNDS], count, sum_us;
-    uint64_t failed; /* answered with 5xx */
+    uint64_t failed; /* number of requests answered with a 5xx status */
 };
 
 /* Adds a request that began at `began_ns` and ends now to the histogram. A `status` of 5xx also

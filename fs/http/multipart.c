@@ -1,4 +1,4 @@
-/* multipart: see multipart.h. */
+/* Parses the syntax of a multipart/form-data body; see multipart.h. */
 #include "http/multipart.h"
 
 #include "http/headers.h"

@@ -6,11 +6,14 @@
 
 struct http_page {
     struct slice text;
-    const char *policy; /* script-src and style-src */
+    /* The script-src and style-src directives of the page's Content-Security-Policy. */
+    const char *policy;
 };
 
 extern const struct http_page http_status_page;
-extern const struct http_page http_files_page;    /* with placeholders, which listing.c fills */
-extern const struct http_page http_versions_page; /* with placeholders, which versions.c fills */
+/* The HTML template of a directory listing; listing.c fills its placeholders. */
+extern const struct http_page http_files_page;
+/* The HTML template of a file's list of versions; versions.c fills its placeholders. */
+extern const struct http_page http_versions_page;
 
 #endif

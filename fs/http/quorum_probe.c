@@ -1,4 +1,4 @@
-/* See quorum_probe.h. */
+/* Builds the get with which health checks test for a quorum; see quorum_probe.h. */
 #include "http/quorum_probe.h"
 
 #include "base/base.h"

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 
 struct snapshot_view {
-    unsigned refs; /* the vfs until it is freed, and a request for a hold until it is answered */
+    /* References: one for the vfs until it is freed, and one for an unanswered request to hold the
+     * snapshot. */
+    unsigned refs;
     struct toystore **node;
     struct backend_snapshot backend;
     struct vfs *vfs;

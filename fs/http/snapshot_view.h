@@ -13,7 +13,8 @@ struct vfs *snapshot_view_vfs(const struct snapshot_view *view);
 /* Asks the cluster to keep the snapshot until the view is freed. If the cluster refuses and the
  * snapshot expires, reads fail. Call it at most once. */
 void snapshot_view_hold(struct snapshot_view *view);
-/* No call may be in progress on the vfs, and no file open. Accepts NULL. */
+/* Frees the view and its vfs, on which no call may be in progress and no file open. Accepts
+ * NULL. */
 void snapshot_view_free(struct snapshot_view *view);
 
 #endif

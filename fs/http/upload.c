@@ -1,8 +1,8 @@
 /* PUT and DELETE.
  *
- * With preconditions, the file is looked at first (conditions.c). A body that is already in memory
- * is then stored by vfs_put(). A streamed body goes through the same calls one by one, while
- * the next piece arrives; the connection waits when that is complete, and from the end of the body
+ * With preconditions, the file is inspected first (conditions.c). A body that is already in memory
+ * is then stored by vfs_put(). A streamed body goes through the same calls one by one, while the
+ * next piece arrives; the connection waits when that is complete, and from the end of the body
  * until the response. After an error, the rest of the body is discarded. */
 #include "http/exchange.h"
 #include "http/headers.h"

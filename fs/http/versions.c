@@ -1,7 +1,7 @@
 /* GET /KEY?versions: lists the distinct contents that a path has now and in the snapshots, as JSON
  * or as a page.
  *
- * The path is inspected in the present, and then in each snapshot from the newest to the oldest.
+ * The path is inspected in the live files, and then in each snapshot from the newest to the oldest.
  * A version that is corrupt or was not kept gets a row with its error. Any other failure fails the
  * request, because a partial list would look complete. */
 #include "base/quote.h"
@@ -15,8 +15,10 @@
 #include <stdlib.h>
 
 struct file_version {
-    uint64_t snapshot_us; /* the newest snapshot that has it; 0: it is the current version */
-    char *error;          /* NULL: it is readable, and the members below are set */
+    /* Time of the newest snapshot with this version; 0: it is the current version. */
+    uint64_t snapshot_us;
+    /* Why the version is unreadable; NULL: it is readable, and the members below are set. */
+    char *error;
     struct hash128 fingerprint;
     uint64_t size;
     struct timespec mtime;
@@ -24,8 +26,8 @@ struct file_version {
 
 struct versions {
     struct snapshots_report *report;
-    size_t unread;        /* snapshots, at the start of the report's list */
-    uint64_t snapshot_us; /* that is being read; 0: the present */
+    size_t unread; /* number of snapshots still to read; they are the first in the report's list */
+    uint64_t snapshot_us; /* time of the snapshot being read; 0: the live files */
     struct file_version *found;
     size_t count;
 };

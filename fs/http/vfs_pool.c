@@ -1,3 +1,4 @@
+/* A pool of vfs instances, one for each request in progress; see vfs_pool.h. */
 #include "http/vfs_pool.h"
 
 #include "embed/backend_node.h"

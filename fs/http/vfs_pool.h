@@ -12,13 +12,14 @@ enum { VFS_POOL_IDLE_MAX = 32 };
 struct vfs_pool {
     struct toystore **node;
     struct vfs_config config;
-    struct fs_memory memory; /* shared by all transfers */
+    struct fs_memory memory; /* the memory budget for file data, shared by all transfers */
     struct vfs *idle[VFS_POOL_IDLE_MAX];
     size_t idle_count;
 };
 
 /* Initializes an empty pool whose vfs instances use *node. *node must become NULL when the node is
- * freed. The pool fills in the face and the timeout of `config`, and enforces quotas. */
+ * freed. The pool fills in the store backend (`face`) and the timeout of `config`, and enforces
+ * quotas. */
 void vfs_pool_init(struct vfs_pool *pool, struct toystore **node, struct vfs_config config);
 struct vfs *vfs_pool_take(struct vfs_pool *pool);
 /* Returns `vfs` to the pool for reuse, or frees it if the pool is full or the node has been freed.
