@@ -11,7 +11,7 @@
 enum caller_state {
     CALLER_ALIVE,
     CALLER_KILLED, /* a fatal signal is pending, or the thread is closing its files after one */
-    CALLER_HIDDEN  /* /proc does not show the thread */
+    CALLER_HIDDEN  /* /proc does not show the calling thread */
 };
 enum caller_state caller_state(uint32_t thread);
 /* Returns true if the contents of /proc/PID/status show a fatal signal. */
@@ -26,10 +26,11 @@ uint32_t process_thread_count(uint32_t process);
 
 bool process_has_ended(uint32_t process);
 
-/* A thread whose request has been answered. Set `thread`, and zero the rest. */
+/* Tracks whether a thread has run since its FUSE request was answered. Set `thread`, and zero the
+ * rest. */
 struct caller_progress {
     uint32_t thread;
-    uint64_t ran_ns; /* its CPU time at the first check; 0: unknown */
+    uint64_t ran_ns; /* the thread's CPU time at the first caller_has_resumed(); 0: unknown */
 };
 /* Returns true if the thread has certainly run since the reply woke it: it sleeps again, has ended,
  * or has used CPU time since the first call. */

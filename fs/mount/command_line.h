@@ -15,27 +15,30 @@ struct mount_options {
     struct toystore_config config;
     struct options_more more;
     const char *mountpoint;
-    const char *source;       /* as fstab names it; NULL: not given */
-    const char *namespace;    /* -N; NULL: this process's own */
+    const char *source;       /* the mount's source, the first column of fstab; NULL: not given */
+    const char *namespace;    /* the mount namespace given with -N; NULL: this process's own */
     const char *stray_switch; /* an operand such as "off" that follows a flag; NULL: none */
-    char *root;               /* the directory to show; NULL: all */
+    char *root;               /* the store's directory to mount (--root); NULL: the whole store */
     bool foreground, debug, fake, sloppy, verbose, allow_other;
     enum locks_where locks;
     bool remount;
-    struct mount_flags flags; /* for that */
-    bool restart;             /* the remount asks for a handover instead */
-    bool ask_always;          /* cache=none */
+    struct mount_flags flags; /* the mount(2) flags that a remount sets and clears */
+    /* True if the remount asks to restart the serving process (a handover) instead of changing
+     * flags. */
+    bool restart;
+    bool ask_always; /* true with -o cache=none */
     bool show_conflicts, acl;
-    bool small_numbers; /* inode32 */
+    bool small_numbers; /* true with -o inode32: report 32-bit inode numbers */
     bool exports;
     bool delegates;
     bool retries;
-    bool deaf;        /* notify=off */
-    bool no_symlinks; /* nosymfollow */
+    bool deaf;        /* true with -o notify=off: no inotify events for remote changes */
+    bool no_symlinks; /* true with -o nosymfollow: symbolic links are not followed */
     bool read_only;
     unsigned timeout_s;
-    unsigned join_s;              /* how long the node may take to join its cluster */
-    char fuse[FUSE_OPTIONS_SIZE]; /* for the kernel: ro, nosuid ... */
+    unsigned join_s; /* seconds that the node may take to join its cluster */
+    /* Comma-separated options for the kernel, such as ro and nosuid. */
+    char fuse[FUSE_OPTIONS_SIZE];
 };
 
 enum parse_result { PARSE_GO, PARSE_DONE, PARSE_WRONG };

@@ -1,4 +1,4 @@
-/* losses: see losses.h. */
+/* Logs, spools and delivers a mount's reports of lost data; see losses.h. */
 #include "mount/losses.h"
 
 #include "mount/fuse/session.h"
@@ -19,16 +19,16 @@ enum { DELIVERY_WAIT_MS = 3000, DELIVERY_POLL_MS = 20 };
 
 struct mount_losses {
     struct toystore *node;
-    struct session *session; /* set at the end */
+    struct session *session; /* the FUSE session; set by mount_losses_end() */
     struct spool spool;
     struct buf spooled; /* the content of `spool` */
-    int spool_error;    /* of the last write, to log each one once */
+    int spool_error;    /* error of the last write of `spool`, kept to log each error once */
     struct loss_list adopted;
-    bool has_inherited; /* see mount_losses_inherit() */
+    bool has_inherited; /* true if an earlier process of this mount has lost data */
 
     /* Copied from the node by copy_state(). */
     char cluster[2 * CLUSTER_ID_SIZE + 1];
-    struct buf pending; /* encoded; empty if there are none */
+    struct buf pending; /* the undelivered losses, encoded; empty if there are none */
     uint64_t lost;
     bool has_quorum;
 };

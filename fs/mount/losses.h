@@ -1,6 +1,7 @@
-/* losses: a mount's part in reporting lost data (PROTOCOL 18). It logs what the file layer and the
- * delegations lose, hands that to the node for delivery, and keeps a copy on this machine while it
- * is not delivered. It also delivers what earlier mounts have left there. */
+/* Reports the data that a mount has lost (protocol/losses.md#recording-a-loss). Each loss of the
+ * file layer or of a delegation is logged, and passed to the node for delivery to the cluster. A
+ * copy stays on this machine until it is delivered. The copies that earlier mounts have left there
+ * are delivered too. */
 #ifndef TOYSTORE_FS_MOUNT_LOSSES_H
 #define TOYSTORE_FS_MOUNT_LOSSES_H
 
@@ -11,7 +12,7 @@
 struct mount_losses;
 struct session;
 
-/* The node must have joined its cluster. */
+/* Creates the mount's reporter of lost data. The node must have joined its cluster. */
 struct mount_losses *mount_losses_new(struct toystore *node);
 void mount_losses_free(struct mount_losses *losses);
 
@@ -21,12 +22,14 @@ void mount_losses_add(struct mount_losses *losses, enum loss_cause cause, struct
 
 /* The rest is for the main thread, because it may wait for a disk. */
 
-/* Updates the copy on this machine, and takes over those of mounts that have ended. */
+/* Updates the local file of undelivered loss reports, and takes over the files of mounts that have
+ * ended. */
 void mount_losses_update(struct mount_losses *losses);
-/* For a handover: updates the copy on this machine, which the next worker takes over. Returns false
- * if it cannot be written. Sets `*ret_has_lost` if this mount has ever lost data. */
+/* Updates the local file of undelivered loss reports, which the mount's next process takes over.
+ * Returns false if it cannot be written. Sets `*ret_has_lost` if this mount has ever lost data. */
 bool mount_losses_save(struct mount_losses *losses, bool *ret_has_lost);
-void mount_losses_inherit(struct mount_losses *losses); /* an earlier worker has lost data */
+/* Records that an earlier process of this mount has lost data. */
+void mount_losses_inherit(struct mount_losses *losses);
 /* Reports all that is still unpublished as lost, and waits a few seconds for the delivery. The node
  * may have stopped. Returns true if this mount has ever lost data. */
 bool mount_losses_end(struct mount_losses *losses, struct session *session);

@@ -38,9 +38,9 @@ static FILE *open_of_process(uint32_t process, const char *name)
 
 /* A line of /proc/PID/maps. */
 struct mapping {
-    unsigned long first, end; /* addresses */
+    unsigned long first, end; /* start and end address of the mapping */
     char permissions[5];      /* "rw-s": shared; "rw-p": private */
-    unsigned major, minor;    /* of the device */
+    unsigned major, minor;    /* device number of the mapped file */
     unsigned long long inode;
     const char *path; /* points into the line; ends with a newline */
 };

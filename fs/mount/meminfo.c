@@ -1,4 +1,4 @@
-/* meminfo: see mount/meminfo.h. */
+/* Reads the available memory from /proc and the cgroup limits; see meminfo.h. */
 #include "mount/meminfo.h"
 
 #include "base/base.h"

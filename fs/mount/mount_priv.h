@@ -16,10 +16,13 @@ struct mount {
     struct background background;
     char *mountpoint, *fuse_options, *secret_file;
     int namespace;
-    int marker;     /* see supervision_begin() */
-    int point_lock; /* held until the file system is mounted; -1: none */
+    /* Descriptor of the file that the remount service watches (supervision_begin()); -1: none. */
+    int marker;
+    /* Descriptor of the mount point's lock, held until the file system is mounted; -1: none. */
+    int point_lock;
     struct handover handover;
-    atomic_bool is_asked; /* for a handover */
+    /* True if a program has asked to move the mount to a new process (a handover). */
+    atomic_bool is_asked;
     struct toystore *node;
     struct mount_ports ports;
     struct session *session;
@@ -27,7 +30,8 @@ struct mount {
     struct http *http;
     struct s3_server *s3;
     struct clock_keeper *clock_keeper;
-    struct trash_keeper *trash_keeper; /* of a mount that stores data */
+    /* Empties the trash in the background; only in a mount that stores data. */
+    struct trash_keeper *trash_keeper;
     struct orderly_stop stop;
 };
 

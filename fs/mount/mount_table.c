@@ -1,4 +1,4 @@
-/* mount_table: see mount/mount_table.h. */
+/* Queries the kernel's mount table through /proc; see mount_table.h. */
 #include "mount/mount_table.h"
 #include "base/mountinfo.h"
 #include "mount/proc.h"
@@ -28,7 +28,7 @@ static void read_mounts(const char *process, mount_entry_fn *each, void *arg)
 struct mount_query {
     const char *path;
     unsigned device;
-    char *options; /* NULL: not wanted */
+    char *options; /* receives the mount's options; NULL: not wanted */
 };
 
 static void match_mount_point(void *arg, const struct mount_entry *mount)

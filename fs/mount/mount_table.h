@@ -7,7 +7,7 @@
 /* Returns the minor device number of the toystore mounted at `path`; 0 if there is none. */
 unsigned mounts_device(const char *path);
 
-/* Returns the present path of the toystore with the minor number `device` that was mounted at
+/* Returns the current path of the toystore with the minor number `device` that was mounted at
  * `path`, whose parents may have been renamed; NULL if it is gone. The caller frees it. */
 char *mounts_locate(unsigned device, const char *path);
 
@@ -34,7 +34,7 @@ void mounts_free(struct mounts_names *names);
 /* Finds the snapshots that are in use. Calls `found`, perhaps repeatedly, with each name in
  * .toystore/at below which a process has its working or root directory, or which contains the
  * source or target of a mount. A working directory in another toystore mount counts too: its path
- * does not tell the mounts apart. The calling thread needs proc_allow_waiting(). */
+ * does not distinguish the mounts. The calling thread needs proc_allow_waiting(). */
 void mounts_snapshots_in_use(unsigned device, void (*found)(void *arg, struct slice name),
                              void *arg);
 

@@ -17,19 +17,19 @@ static_assert(INODES_MAX <= 1 << VIEW_SHIFT, "a node's slot ends where its view 
 enum hold_state {
     HOLD_NONE,
     HOLD_TAKING,
-    HOLD_UNWANTED, /* being taken, and to be released at once */
+    HOLD_UNWANTED, /* the hold is being taken, and is to be released at once */
     HOLD_TAKEN
 };
 
 struct mounted_snapshot {
     struct mounted_snapshot_config config;
-    struct backend_snapshot past;
-    struct store_face face; /* of `past` */
+    struct backend_snapshot backend;
+    struct store_face face; /* the interface of `backend` */
     struct fs *fs;
     size_t requests;
     bool gone;
     enum hold_state hold;
-    uint64_t hold_failed_ns; /* 0: it never has */
+    uint64_t hold_failed_ns; /* when taking the hold last failed; 0: never */
     struct waitq hold_waiters;
 };
 
@@ -61,7 +61,7 @@ static void read_on_result(void *arg, const struct toystore_result *result)
 static int view_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                        void *done_arg)
 {
-    struct mounted_snapshot *view = container_of(arg, struct mounted_snapshot, past);
+    struct mounted_snapshot *view = container_of(arg, struct mounted_snapshot, backend);
     struct read *read = base_alloc(sizeof *read);
     *read = (struct read){view, done, done_arg};
     int error = view->face.submit(arg, request, read_on_result, read);
@@ -96,9 +96,9 @@ struct mounted_snapshot *mounted_snapshot_new(const struct mounted_snapshot_conf
     const struct fs_config *present = config->config;
     struct mounted_snapshot *view = base_alloc(sizeof *view);
     view->config = *config;
-    view->past = (struct backend_snapshot){.now = present->face,
-                                           .at_us = fs_snapshot_time(config->present, config->top)};
-    view->face = backend_snapshot(&view->past);
+    view->backend = (struct backend_snapshot){
+        .now = present->face, .at_us = fs_snapshot_time(config->present, config->top)};
+    view->face = backend_snapshot(&view->backend);
     /* Nothing in a snapshot changes, so the kernel's caches are never invalidated. */
     struct fs_config own = {.face = view->face,
                             .root_uid = present->root_uid,
@@ -194,7 +194,7 @@ void mounted_snapshot_hold(struct mounted_snapshot *view)
         view->hold = HOLD_TAKING;
     } else if (view->hold == HOLD_NONE && !rests) {
         view->hold = HOLD_TAKING;
-        if (snapshot_hold(&view->past.now, view->past.at_us, hold_on_result, view) < 0)
+        if (snapshot_hold(&view->backend.now, view->backend.at_us, hold_on_result, view) < 0)
             hold_end(view, TOYSTORE_BUSY);
     }
 }
@@ -202,7 +202,7 @@ void mounted_snapshot_hold(struct mounted_snapshot *view)
 void mounted_snapshot_unhold(struct mounted_snapshot *view)
 {
     if (view->hold == HOLD_TAKEN)
-        snapshot_unhold(&view->past.now, view->past.at_us);
+        snapshot_unhold(&view->backend.now, view->backend.at_us);
     view->hold = is_taking(view) ? HOLD_UNWANTED : HOLD_NONE;
 }
 
@@ -238,7 +238,7 @@ uint64_t mounted_snapshot_ino(const struct mounted_snapshot *view, uint64_t ino)
 {
     if (ino == FS_ROOT) /* as in the listing of .toystore/at, where the kernel searches for it */
         return fs_inode_number(view->config.present, view->config.top);
-    return ino ^ (hash64(slice_of(&view->past.at_us, sizeof view->past.at_us)) | 2);
+    return ino ^ (hash64(slice_of(&view->backend.at_us, sizeof view->backend.at_us)) | 2);
 }
 
 uint32_t mounted_snapshot_generation(const struct mounted_snapshot *view, uint64_t node,

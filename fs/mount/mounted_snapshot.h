@@ -9,28 +9,31 @@
 
 #include "fs/core/requests/fs.h"
 
-enum { MOUNTED_SNAPSHOTS_MAX = 255 }; /* a node has eight bits for the number of its view */
+/* Most snapshots in use in one mount: a FUSE node id has eight bits for the snapshot's number. */
+enum { MOUNTED_SNAPSHOTS_MAX = 255 };
 
 struct mounted_snapshot;
 
 /* The parameters of a view. Everything that they point to must outlive the view. */
 struct mounted_snapshot_config {
     struct fs *present;
-    const struct fs_config *config; /* of `present` */
+    const struct fs_config *config; /* the configuration of the live file system, `present` */
     struct fs_memory *memory;
-    uint64_t top;      /* the node in .toystore/at, which has been entered */
-    struct slice name; /* of that node */
-    unsigned number;   /* from 1 to MOUNTED_SNAPSHOTS_MAX; reused when the view is freed */
-    uint32_t serial;   /* not reused */
+    uint64_t top;      /* node id of the snapshot's directory in .toystore/at */
+    struct slice name; /* name of the snapshot's directory in .toystore/at */
+    /* The snapshot's number in node ids, from 1 to MOUNTED_SNAPSHOTS_MAX; reused when the view is
+     * freed. */
+    unsigned number;
+    uint32_t serial; /* serial number of this view, which unlike `number` is never reused */
 };
 
 struct mounted_snapshot *mounted_snapshot_new(const struct mounted_snapshot_config *config);
-void mounted_snapshot_free(
-    struct mounted_snapshot *view); /* it must be idle; a hold is not released */
+/* Frees the view, which must be idle. Does not release its hold on the snapshot. */
+void mounted_snapshot_free(struct mounted_snapshot *view);
 struct fs *mounted_snapshot_fs(const struct mounted_snapshot *view);
 bool mounted_snapshot_gone(const struct mounted_snapshot *view);
-bool mounted_snapshot_idle(
-    const struct mounted_snapshot *view); /* no request and no hold is under way */
+/* Returns true if the view has no FUSE request, and no request for a hold, in progress. */
+bool mounted_snapshot_idle(const struct mounted_snapshot *view);
 
 /* These count a FUSE request in the view as begun and as ended. The view is not idle in between. */
 void mounted_snapshot_request_begin(struct mounted_snapshot *view);
@@ -47,7 +50,8 @@ bool mounted_snapshot_wait_hold(struct mounted_snapshot *view, void (*done)(void
                                 void *arg);
 
 /* ---- numbers, as the kernel and as the view's file system have them ---- */
-unsigned mounted_snapshot_number(uint64_t kernel_node); /* 0: the node is in no view */
+/* Returns the number of the snapshot view in a FUSE node id; 0 if the node is in no view. */
+unsigned mounted_snapshot_number(uint64_t kernel_node);
 uint64_t mounted_snapshot_inner_node(uint64_t kernel_node);
 uint64_t mounted_snapshot_kernel_node(const struct mounted_snapshot *view, uint64_t node);
 /* Returns the inode number that this snapshot shows for the file `ino`. It differs in each

@@ -1,4 +1,4 @@
-/* open_files: see open_files.h. */
+/* Reports a mount's open files to its node; see open_files.h. */
 #include "mount/open_files.h"
 
 #include "fs/core/locks/report.h"

@@ -6,7 +6,8 @@
 struct fs;
 struct toystore;
 
-/* Call this on the node's thread. `fs` must outlive the node. */
+/* Makes the node report the open files of `fs`, so that their chunks are kept. Call it on the
+ * node's thread. `fs` must outlive the node. */
 void open_files_report(struct toystore *node, struct fs *fs);
 /* Reports every file as open until open_files_report(). Call it before the node runs. */
 void open_files_assume_all(struct toystore *node);

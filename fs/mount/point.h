@@ -1,11 +1,12 @@
-/* point: where to mount, and where the data goes when nobody says. */
+/* Checks and detaches a mount point, and chooses its default data directory. */
 #ifndef TOYSTORE_FS_MOUNT_POINT_H
 #define TOYSTORE_FS_MOUNT_POINT_H
 
 #include "base/base.h"
 
-/* The absolute path of a directory that can be mounted on, malloc()ed: exists, is empty, nothing
- * is mounted on it but what a crash left there, which is unmounted. -errno, with words. */
+/* Checks that `given` is an existing, empty directory with nothing mounted on it; a mount left by a
+ * crash is unmounted. Sets *ret_path to its absolute path, which the caller frees. Returns 0, or
+ * -errno with a message in `error`. */
 int mount_point_check(const char *given, char **ret_path, char *error, size_t error_size);
 
 /* Returns 0, or -EBUSY with a message if a toystore is mounted at the real path `path`. */
@@ -18,8 +19,9 @@ uint64_t mount_point_id(const char *given);
  * means that the number is unknown. Close its FUSE device first. */
 void mount_point_detach(const char *path, unsigned device);
 
-/* The default data directory of a mount point, malloc()ed: below /var/lib/toystore for root, else
- * below the user's data directory (XDG). NULL: there is no home to put it in. */
+/* Returns the default data directory of a mount point, which the caller frees: below
+ * /var/lib/toystore for root, else below the user's XDG data directory. Returns NULL if the user
+ * has no home directory. */
 char *mount_point_data(const char *mountpoint);
 
 /* Checks the absolute `path` that `option` names; NULL passes. Returns 0, or -EINVAL with a message

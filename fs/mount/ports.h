@@ -2,7 +2,8 @@
  *
  * A mount must not take the ports of a storage node that is down, or that node cannot start. After
  * a kill it must take its former ports again, because the cluster releases the old process's locks
- * early only if its address answers with another id (PROTOCOL 8, "Session retirement"). */
+ * early only if its address answers with another id
+ * (protocol/sessions.md#retirement-on-request). */
 #ifndef TOYSTORE_FS_MOUNT_PORTS_H
 #define TOYSTORE_FS_MOUNT_PORTS_H
 
@@ -12,10 +13,11 @@
 
 enum port_kind { PORT_RPC, PORT_GOSSIP, PORT_KINDS };
 
-/* Starts zeroed. */
+/* The ports that a mount has chosen for itself. Starts zeroed. */
 struct mount_ports {
     char host[HOST_SIZE_MAX];
-    unsigned chosen[PORT_KINDS]; /* 0: the options decide */
+    /* The automatically chosen RPC and gossip ports; 0 where the options decide. */
+    unsigned chosen[PORT_KINDS];
     bool avoids_defaults;
     char note[PATH_MAX]; /* the file that records the ports while the mount runs; "": none */
     bool has_written_note;
@@ -27,7 +29,7 @@ struct mount_ports {
 void mount_ports_choose(struct mount_ports *ports, const char *mountpoint,
                         const struct host_found *address, struct toystore_config *config,
                         const struct options_more *more);
-/* Replaces that choice with the ports of the worker whose mount this process takes over. */
+/* Replaces the chosen ports with those of the process whose mount this process takes over. */
 void mount_ports_inherit(struct mount_ports *ports, unsigned rpc_port, unsigned gossip_port,
                          struct toystore_config *config);
 /* Returns true if the cluster that `node` has joined has another storage node at a chosen port.
@@ -35,7 +37,7 @@ void mount_ports_inherit(struct mount_ports *ports, unsigned rpc_port, unsigned 
 bool mount_ports_must_yield(struct mount_ports *ports, struct toystore *node);
 /* Records the chosen ports in a file, if that can be written. */
 void mount_ports_remember(struct mount_ports *ports);
-/* Deletes that record, at a clean end. */
+/* Deletes the file that records the chosen ports. Call it at a clean unmount. */
 void mount_ports_forget(struct mount_ports *ports);
 
 #endif

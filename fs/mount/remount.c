@@ -1,4 +1,4 @@
-/* remount: see mount/remount.h. */
+/* Implements `mount -o remount`; see remount.h. */
 #include "mount/remount.h"
 #include "mount/command_line.h"
 #include "mount/fuse/handover_wire.h"

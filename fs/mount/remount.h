@@ -10,7 +10,8 @@ struct mount_flags {
     unsigned long set, clear;
 };
 
-void mount_flags_apply(struct mount_flags *flags, const char *word); /* ignores unknown options */
+/* Applies one -o option, such as "ro", to `flags`. Ignores unknown options. */
+void mount_flags_apply(struct mount_flags *flags, const char *word);
 
 struct mount_options;
 /* Changes the flags that `options` name and keeps all others, or asks for a handover and waits for

@@ -30,14 +30,15 @@ enum { FORGETS_MAX = FS_KNOWN_MAX };
 enum { SCAN_COST = 200 };      /* and at least this many times the duration of a scan */
 
 struct entry {
-    struct mounted_snapshot *view; /* NULL: the slot is free */
-    uint64_t top;                  /* the node in .toystore/at */
-    struct slice name;             /* of that node, borrowed */
-    uint32_t serial;               /* see struct mounted_snapshot_config */
+    struct mounted_snapshot *view; /* the snapshot's view; NULL: the slot is free */
+    uint64_t top;                  /* node id of the snapshot's directory in .toystore/at */
+    struct slice name;             /* name of the snapshot's directory, borrowed */
+    uint32_t serial;               /* serial number of the view, never reused */
     uint64_t used_ns;
-    bool pinned;  /* the last scan has found a working directory or a mount in it */
+    bool pinned;  /* true if the last scan found a working directory or a mount in the snapshot */
     bool scanned; /* no request has come since the last scan, so `pinned` is current */
-    bool evicted; /* the kernel was asked to forget it, and no request has come since */
+    /* True if the kernel was asked to forget the view, and no request has come since. */
+    bool evicted;
 };
 
 struct postponed_forget {
@@ -50,12 +51,13 @@ struct snapshot_fs {
     struct fs_config config;
     struct fs_memory memory; /* one cache of chunks for all views */
     bool is_part, ending;
-    struct entry entries[MOUNTED_SNAPSHOTS_MAX + 1]; /* by the number of the view, from 1 on */
+    /* Indexed by the number of the view, from 1 on. */
+    struct entry entries[MOUNTED_SNAPSHOTS_MAX + 1];
     size_t count;
     uint32_t serial;
     unsigned device;
     uint64_t next_scan_ns;
-    uint64_t scan_begun_ns; /* 0: no scan is in progress */
+    uint64_t scan_begun_ns; /* start time of the scan of /proc; 0: no scan is in progress */
     struct map found;       /* the names in use; belongs to the scan's thread while that runs */
     struct list forgets;    /* struct postponed_forget, the oldest first */
     size_t forget_count;

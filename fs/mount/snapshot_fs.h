@@ -13,7 +13,8 @@ struct snapshot_fs;
  * is entered at all is in use for as long as the mount exists. */
 struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *config,
                                     bool is_part);
-void snapshot_fs_free(struct snapshot_fs *snapshots); /* before `present` is freed */
+/* Frees all snapshot views. Call it before the live file system is freed. */
+void snapshot_fs_free(struct snapshot_fs *snapshots);
 
 /* Routes a raw FUSE request to its snapshot; call it for each request. If the request concerns a
  * snapshot, points ops->fs and ops->view at that snapshot until snapshot_fs_leave(), and translates
@@ -24,8 +25,10 @@ size_t snapshot_fs_enter(struct snapshot_fs *snapshots, struct ops *ops, void *b
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
 void snapshot_fs_leave(struct snapshot_fs *snapshots, struct ops *ops);
 struct fs *snapshot_fs_present(const struct snapshot_fs *snapshots);
-bool snapshot_fs_has(struct fs *present, uint64_t node); /* the node is in a snapshot */
-/* Returns the view that has this node, or has it as its top; NULL if there is none. */
+/* Returns true if the FUSE node id `node` is inside a snapshot. */
+bool snapshot_fs_has(struct fs *present, uint64_t node);
+/* Returns the snapshot view that contains `node`, or whose directory in .toystore/at is `node`;
+ * NULL if there is none. */
 struct mounted_snapshot *snapshot_fs_view_of(const struct snapshot_fs *snapshots, uint64_t node);
 /* Handles the FORGET of any node. With -o export, a node without a handle record is kept. */
 void snapshot_fs_forget(struct snapshot_fs *snapshots, uint64_t node, uint64_t count);
@@ -35,11 +38,13 @@ void snapshot_fs_forget(struct snapshot_fs *snapshots, uint64_t node, uint64_t c
  * thread of `scans` reads /proc, so no request may wait for that queue. */
 void snapshot_fs_sweep(struct snapshot_fs *snapshots, unsigned device,
                        struct invalidate_queue *scans);
-bool snapshot_fs_is_idle(const struct snapshot_fs *snapshots); /* see mounted_snapshot_idle() */
+/* Returns true if mounted_snapshot_idle() holds for every snapshot view. */
+bool snapshot_fs_is_idle(const struct snapshot_fs *snapshots);
 /* Writes the idle views for a handover, or reads them after the state of the live file system. The
  * next sweep takes their holds. */
 struct state_io;
 void snapshot_fs_state(struct state_io *io, struct snapshot_fs *snapshots);
-void snapshot_fs_end(struct snapshot_fs *snapshots); /* the mount ends: releases all holds */
+/* Releases the holds that keep snapshots from expiring. Call it when the mount ends. */
+void snapshot_fs_end(struct snapshot_fs *snapshots);
 
 #endif

@@ -1,4 +1,4 @@
-/* subdir: see mount/subdir.h. */
+/* Mounts one directory of the store (--root) with a bind mount; see subdir.h. */
 #include "mount/subdir.h"
 #include "mount/namespace.h"
 #include "mount/syscalls.h"

@@ -11,8 +11,10 @@
 struct subdir_view {
     int namespace; /* the mount point's namespace; see mount/namespace.h */
     const char *mountpoint;
-    const char *directory; /* a path in the store */
-    int hidden;            /* set by subdir_begin(): the private namespace for the whole store */
+    const char *directory; /* path in the store of the directory to mount */
+    /* Descriptor of the private mount namespace in which the whole store is mounted; set by
+     * subdir_begin(). */
+    int hidden;
     /* Runs after the directory's lookup, before any program can reach it. False fails the mount. */
     bool (*confine)(void *arg);
     void *arg;

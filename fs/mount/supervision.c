@@ -1,4 +1,4 @@
-/* See supervision.h. */
+/* Retries a failed mount, and registers it with the remount service; see supervision.h. */
 #include "mount/supervision.h"
 
 #include <errno.h>

@@ -1,14 +1,15 @@
-/* What keeps a mount of fstab up without an administrator: -o retry, and the marker file on which
+/* Keeps an fstab mount up without an administrator: -o retry, and the marker file on which
  * toystore-remount@.service waits (fs/service/remount). */
 #ifndef TOYSTORE_FS_MOUNT_SUPERVISION_H
 #define TOYSTORE_FS_MOUNT_SUPERVISION_H
 
 #include <stdbool.h>
 
-/* Forks one attempt after another, and returns in each of them. The calling process exits with
- * the status of the first attempt that does not end with `failed`. Call it before threads exist. */
+/* Implements -o retry: forks one mount attempt after another, and returns in each child. The parent
+ * exits with the status of the first attempt that does not exit with `failed`. Call it before
+ * threads exist. */
 void supervision_retry(int failed);
-/* The exit status with which an attempt says that another one cannot succeed. */
+/* The exit status by which a mount attempt reports that retrying cannot succeed. */
 enum { SUPERVISION_GIVES_UP = 100 };
 
 /* For root, runs the package's fs/service/register-mount, if it is installed, and waits for it.

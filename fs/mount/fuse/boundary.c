@@ -1,4 +1,4 @@
-/* boundary: see boundary.h. */
+/* Confines an exported --root mount to its directory; see boundary.h. */
 #include "mount/fuse/boundary.h"
 
 #include "fs/core/confine/confine.h"
@@ -13,9 +13,9 @@
 struct boundary {
     struct ops *ops;
     uint64_t top;
-    struct fs *fs; /* that contains `top`: the live file system, or a snapshot's */
+    struct fs *fs; /* the file system that contains `top`: the live one, or a snapshot's */
     struct confinement *confinement;
-    struct list waiting; /* one for each thread that is in a system call, at most */
+    struct list waiting; /* requests being checked; at most one for each thread in a system call */
     boundary_verdict_fn *verdict;
     void *arg;
 };
@@ -24,9 +24,9 @@ struct waiting_request {
     struct list link;
     struct boundary *boundary;
     struct protocol_access access;
-    size_t checked; /* nodes whose check has begun */
+    size_t checked; /* number of the request's nodes whose check has begun */
     uint64_t begun_ns;
-    void *bytes; /* owned; NULL once the request has its verdict */
+    void *bytes; /* an owned copy of the raw request; NULL once the request has its verdict */
     size_t size;
 };
 

@@ -34,14 +34,14 @@ enum {
 #define MS 1000000ull
 
 enum grant_state {
-    GRANT_SENT,     /* its thread may not have started the timeout yet */
+    GRANT_SENT, /* the reply is sent, but the calling thread may not have started the timeout yet */
     GRANT_CACHED,   /* the timeout has started */
     GRANT_EXPIRING, /* an expiry is in progress, or has failed */
 };
 
 struct grant {
     struct list link;
-    uint64_t id; /* changes when the entry moves */
+    uint64_t id; /* identifies the grant; changes when the entry is renamed */
     enum grant_state state;
     uint64_t
         since_ns; /* when it was sent; after GRANT_SENT, when its timeout started at the latest */
@@ -54,13 +54,13 @@ struct grant {
 /* The recent lookups of one directory. Directories share a slot by node id. */
 struct usage {
     uint64_t node;
-    uint64_t since_ns; /* start of the counting; in the future after a revocation */
+    uint64_t since_ns; /* when the counting of lookups began; in the future after a revocation */
     unsigned lookups;
 };
 
 /* The one expiry in progress. The other thread uses `entry` and `result`. */
 struct expiry {
-    uint64_t grant; /* its id; 0: no expiry is in progress */
+    uint64_t grant; /* id of the grant being expired; 0: no expiry is in progress */
     struct dentry_name entry;
     int result;
 };
@@ -73,7 +73,7 @@ struct dentry_cache {
     struct usage usage[USAGE_SLOTS];
     struct expiry expiry;
     struct waitq waiters;
-    uint64_t timer; /* set while there are grants or waiters */
+    uint64_t timer; /* the timer of the periodic check; set while there are grants or waiters */
 };
 
 struct dentry_name dentry_name_of(uint64_t parent, struct slice name)

@@ -17,10 +17,11 @@ enum {
     /* The timeout of a cached entry. Attributes are requested again every 20 ms anyway, so a longer
      * one would save nothing, and this bounds the wait for an expiry that is blocked. */
     DENTRY_TIMEOUT_MS = 100,
-    DENTRY_BUSY_LOOKUPS = 16 /* so many lookups within that time make a directory busy */
+    /* Lookups within DENTRY_TIMEOUT_MS that make a directory worth caching. */
+    DENTRY_BUSY_LOOKUPS = 16
 };
 
-/* An entry in the kernel: a name in the directory with the node id `parent`. */
+/* A kernel dentry: a name in the directory with the node id `parent`. */
 struct dentry_name {
     uint64_t parent;
     char name[TOYSTORE_COMPONENT_SIZE_MAX + 1];
@@ -30,7 +31,7 @@ struct dentry_name {
 struct dentry_name dentry_name_of(uint64_t parent, struct slice name);
 
 struct dentry_cache_config {
-    struct store_face face; /* for its clock and timers */
+    struct store_face face; /* the store backend, used for its clock and timers */
     /* Returns true, with the entry's name and its lease, if the directory `node` in `parent` may be
      * cached now. The lease must cover the version that the kernel is about to get. */
     bool (*find_lease)(void *arg, uint64_t parent, uint64_t node, struct dentry_name *ret_name,
@@ -41,7 +42,8 @@ struct dentry_cache_config {
     int (*expire)(void *arg, const struct dentry_name *entry);
     /* Runs `call` on another thread, and later `done` on this one. May skip `call`. */
     void (*offload)(void *arg, void (*call)(void *job), void (*done)(void *job), void *job);
-    bool (*has_resumed)(struct caller_progress *caller); /* caller_has_resumed() */
+    /* Returns true if the thread has run since its reply, like caller_has_resumed(). */
+    bool (*has_resumed)(struct caller_progress *caller);
     void *arg;
 };
 
@@ -63,12 +65,13 @@ void dentry_cache_note_request(struct dentry_cache *cache, uint32_t thread);
 void dentry_cache_note_rename(struct dentry_cache *cache, const struct dentry_name *from,
                               const struct dentry_name *to, bool exchange, uint32_t thread);
 
-/* Revokes the entries whose lease has `hash`; see struct entry_lease. Does not block. */
+/* Revokes the kernel's cached dentries whose lease has `hash`; see struct entry_lease. Does not
+ * block. */
 void dentry_cache_revoke(struct dentry_cache *cache, uint64_t hash);
-/* Revokes all entries. */
+/* Revokes all dentries that the kernel was allowed to cache. */
 void dentry_cache_revoke_all(struct dentry_cache *cache);
 
-/* Returns true if every entry that the kernel was allowed to cache has run out. */
+/* Returns true if every dentry that the kernel was allowed to cache has expired. */
 bool dentry_cache_is_empty(const struct dentry_cache *cache);
 
 /* Returns true if the kernel may have an outdated entry in the directory `node`. The kernel must

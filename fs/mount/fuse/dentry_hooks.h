@@ -6,12 +6,14 @@
 #include "mount/fuse/invalidate.h"
 #include "mount/fuse/ops.h"
 
-/* The owner fills this in, and keeps it until the node and the cache have been freed. */
+/* The parts of a FUSE session that the dentry cache uses. The session fills this in, and keeps it
+ * until the node and the cache have been freed. */
 struct dentry_hooks {
     struct ops *ops;
     struct fuse_session *fuse;
     const struct protocol *protocol;
-    struct invalidate_queue *names; /* the queue whose jobs may wait for a directory's lock */
+    /* The invalidation queue for dentries, whose jobs may wait for a directory's lock. */
+    struct invalidate_queue *names;
 };
 
 /* Creates hooks->ops->dentries, which the owner frees with dentry_cache_free(). Call it before the
@@ -21,7 +23,8 @@ void dentry_hooks_install(struct dentry_hooks *hooks);
 /* Starts following the node's leases. Call it on the node's thread, before the first request. */
 void dentry_hooks_start(struct dentry_hooks *hooks);
 
-/* Returns true if the node has a lease on `key`. Its early end goes to attr_grants_revoke(). */
+/* Returns true, and fills *ret, if the node has a lease on `key`. If the lease ends early,
+ * attr_grants_revoke() is called. */
 bool dentry_hooks_find_lease(const struct dentry_hooks *hooks, struct slice key,
                              struct fs_lease *ret);
 

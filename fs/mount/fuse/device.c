@@ -1,4 +1,4 @@
-/* device: see device.h. */
+/* Reads requests from /dev/fuse and writes replies to it; see device.h. */
 #include "mount/fuse/device.h"
 
 #include "base/bulk.h"

@@ -1,8 +1,9 @@
 /* device: reads requests from /dev/fuse and writes replies to it.
  *
- * The event loop does both for small messages. Large replies are written by bulk threads, straight
- * from the chunks' buffers. After the WRITEs of a whole chunk, a bulk thread reads the next request
- * too, into a buffer that can become the chunk. Use these functions on the node's thread. */
+ * The event loop does both for small messages. Large replies are written by worker threads (*bulk
+ * threads*), straight from the chunks' buffers. After the WRITEs of a whole chunk, a bulk thread
+ * reads the next request too, into a buffer that can become the chunk. Use these functions on the
+ * node's thread. */
 #ifndef TOYSTORE_FS_MOUNT_FUSE_DEVICE_H
 #define TOYSTORE_FS_MOUNT_FUSE_DEVICE_H
 
@@ -12,28 +13,32 @@
 #include <pthread.h>
 #include <sys/uio.h>
 
-enum { DEVICE_WRITE_MAX = 1 << 20 }; /* the data of a WRITE */
+enum { DEVICE_WRITE_MAX = 1 << 20 }; /* most bytes of data in one FUSE WRITE request */
 
 struct device_config {
     struct toystore *node;
     int fd;
-    /* Gets a request, which it may change, and may share (base/bulk.h) only if it is a WRITE. */
+    /* Receives each raw FUSE request. It may modify the buffer, and may keep a reference to it
+     * (base/bulk.h) only if the request is a WRITE. */
     void (*on_request)(void *arg, void *request, size_t size);
-    void (*on_ended)(void *arg); /* the kernel has ended the connection */
+    void (*on_ended)(void *arg); /* called when the kernel has ended the FUSE connection */
     void *arg;
 };
 
 struct device {
     struct device_config config;
     struct blob *buffer;
-    bool is_watched; /* as device_watch() has set it */
-    bool is_reading; /* a thread has `buffer` */
+    bool is_watched; /* true while requests are read as they arrive; set by device_watch() */
+    bool is_reading; /* true while a worker thread reads a request into `buffer` */
     struct job read_job;
-    size_t last_payload; /* of the previous request, if the next may complete a chunk */
+    /* Payload bytes of the previous request, to detect two WRITEs that make up one chunk; 0 if that
+     * request completed a chunk. */
+    size_t last_payload;
     ssize_t read_result;
     pthread_mutex_t mutex;
     pthread_cond_t job_ran;
-    unsigned jobs; /* that may still use the descriptor; guarded by the mutex */
+    /* Number of worker-thread jobs that may still use the FUSE descriptor; guarded by `mutex`. */
+    unsigned jobs;
 };
 
 void device_init(struct device *device, const struct device_config *config);
@@ -45,12 +50,14 @@ void device_free(struct device *device);
 int device_watch(struct device *device, bool is_watched);
 /* Reads and dispatches a bounded number of pending requests, without blocking. */
 void device_read_requests(struct device *device);
-/* Like writev(), but may only queue a large reply. Other threads may call it with small ones. */
+/* Writes a reply to the FUSE device like writev(), but may only queue a large reply. Other threads
+ * may call it with small replies. */
 ssize_t device_write(struct device *device, int fd, const struct iovec *iov, int count);
 
 /* Returns true if all replies are written, and no bulk thread's read awaits its dispatch. */
 bool device_is_idle(struct device *device);
-/* Blocks until no thread uses the descriptor, for a few milliseconds. Stop watching first. */
+/* Blocks until no worker thread uses the FUSE descriptor, which takes a few milliseconds. Stop
+ * reading with device_watch() first. */
 void device_wait(struct device *device);
 
 #endif

@@ -1,5 +1,5 @@
-/* fuse_wire: see mount/fuse/fuse_wire.h. Only this file and handover_wire.c use the kernel's FUSE
- * structures. */
+/* Reads and patches raw FUSE messages; see fuse_wire.h. Only this file and handover_wire.c use the
+ * kernel's FUSE structures. */
 #include "mount/fuse/fuse_wire.h"
 
 #include <fcntl.h>
@@ -30,10 +30,11 @@ enum {
 
 /* One row for each implemented operation; see "Add a FUSE operation" in fs/README.md. */
 static const struct operation {
-    const char *name;            /* in the log */
-    enum protocol_effect effect; /* on the node in the header */
+    const char *name; /* the operation's name in log messages */
+    /* Whether the operation changes, reads or locks the node in the header. */
+    enum protocol_effect effect;
     enum target target;
-    int name_offset; /* of a directory entry's name in the body, for the log; or NO_NAME */
+    int name_offset; /* offset of a directory entry's name in the body, for the log; or NO_NAME */
     unsigned flags;
 } operations[] = {
     [FUSE_INIT] = {"init", PROTOCOL_READS, ON_CONNECTION, NO_NAME, 0},

@@ -13,13 +13,17 @@ struct protocol {
 
 /* Properties of a request that libfuse does not pass to the handler. */
 struct protocol_extra {
-    uint32_t opcode;    /* as the kernel has sent it */
-    bool tmpfile;       /* an O_TMPFILE, passed to libfuse as a CREATE */
-    bool kills_set_id;  /* WRITE, SETATTR, OPEN, CREATE: as in struct fs_caller */
+    uint32_t opcode; /* the FUSE opcode as the kernel sent it, before any rewriting */
+    bool tmpfile;    /* true for an O_TMPFILE open, which is passed to libfuse as a CREATE */
+    /* True if this WRITE, SETATTR, OPEN or CREATE must clear the set-ID bits, as in struct
+     * fs_caller. */
+    bool kills_set_id;
     bool kills_set_gid; /* SETXATTR of an ACL: clear S_ISGID, the caller is not in the group */
-    bool opens, closes; /* OPEN or OPENDIR; FLUSH, RELEASE or RELEASEDIR */
-    bool repeatable;    /* it changes nothing, so it may fail with EINTR and be sent again */
-    bool seeks_name;    /* a READDIR by which the kernel finds the name of a file handle */
+    /* `opens` is true for OPEN and OPENDIR; `closes` for FLUSH, RELEASE and RELEASEDIR. */
+    bool opens, closes;
+    /* True if the request changes nothing, so it may fail with EINTR and be sent again. */
+    bool repeatable;
+    bool seeks_name; /* true for a READDIR by which the kernel finds the name of a file handle */
 };
 
 /* Returns false if the request's opcode has no row in the table of operations. The functions below
@@ -41,20 +45,22 @@ enum { PROTOCOL_EXPIRY_HEAD_SIZE = 32 };
 size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_message);
 /* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */
 uint64_t *protocol_node(void *bytes, size_t size);
-/* The nodes that a request reaches without an open file. */
+/* The inodes that a FUSE request accesses by node id, not through an open file. */
 struct protocol_access {
     uint64_t nodes[2];
     size_t node_count;
     uint32_t thread;
-    bool may_use_descriptor; /* fstat(2), fchmod(2) and the like send it without their open file */
-    bool wants_parent;       /* a lookup of ".." */
+    /* True if the request may come from fstat(2), fchmod(2) or the like, which send no file
+     * handle. */
+    bool may_use_descriptor;
+    bool wants_parent; /* true if the request is a lookup of ".." */
 };
 struct protocol_access protocol_access(void *bytes, size_t size);
-/* What a log line says about a request. */
+/* A description of a FUSE request, for log messages. */
 struct protocol_call {
-    const char *operation; /* static */
+    const char *operation; /* name of the FUSE operation; a static string */
     uint64_t node;
-    char name[256]; /* the entry of `node` that it concerns, or empty */
+    char name[256]; /* the name in the directory `node` that the request concerns; "" if none */
 };
 void protocol_describe(const void *bytes, size_t size, struct protocol_call *ret);
 /* Whether a request changes, reads or locks a file. In a snapshot, a change fails with EROFS, a

@@ -15,12 +15,14 @@ struct handover_answer {
 };
 #define HANDOVER_IOCTL _IOR('t', 0xe1, struct handover_answer)
 
-/* Returns true, with the request's number and its caller's uid, if it is HANDOVER_IOCTL. */
+/* Returns true if the raw FUSE request is HANDOVER_IOCTL, and then sets its `unique` number and its
+ * caller's uid. */
 bool wire_asks_for_handover(struct slice request, uint64_t *ret_unique, uint32_t *ret_uid);
 void wire_answer_handover(struct buf *out, uint64_t unique, bool has_failed, const char *message);
 
-/* Returns true if the request can wait for the next worker without holding a lock in the kernel: it
- * takes or releases a file lock, or interrupts one of the `parked` requests. */
+/* Returns true if the FUSE request can wait for the mount's next process without holding a lock in
+ * the kernel: it takes or releases a file lock, or interrupts one of the requests set aside in
+ * `parked`. */
 bool wire_may_park(struct slice request, struct slice parked);
 /* Removes and returns the first of the concatenated raw requests; empty if it is incomplete. */
 struct slice wire_next_request(struct slice *requests);

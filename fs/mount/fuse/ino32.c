@@ -1,3 +1,4 @@
+/* Maps inode numbers and directory offsets to 32 bits, for -o inode32; see ino32.h. */
 #include "mount/fuse/ino32.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 
 /* A zeroed struct is an empty table. */
 struct ino32 {
-    uint64_t *large; /* in order of assignment */
+    uint64_t *large; /* the original 63-bit numbers, in the order in which they were mapped */
     uint32_t *slots; /* a hash table of 1-based indexes into `large`; 0: free */
     size_t count, slot_count;
 };

@@ -27,7 +27,7 @@ struct invalidate_queue {
     pthread_t thread;
     pthread_mutex_t mutex; /* protects all below */
     pthread_cond_t changed;
-    struct list queue;   /* of jobs, oldest first */
+    struct list queue;   /* the waiting jobs, oldest first */
     struct map dentries; /* dentry_key() -> its job in `queue` */
     bool dropping;       /* a job has left the queue and is in progress */
     bool ending;         /* invalidate_end() was called */

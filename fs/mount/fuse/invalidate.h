@@ -7,9 +7,11 @@
 struct invalidate_queue;
 
 struct invalidate_config {
-    /* Invalidates the pages, and returns when they are gone. Called on the worker thread. */
+    /* Invalidates a range of a file's pages in the kernel's cache, and returns when they are gone.
+     * Called on the worker thread. */
     void (*drop)(void *arg, uint64_t node, uint64_t offset, uint64_t size);
-    void (*forget)(void *arg, uint64_t parent, const char *name); /* likewise, for a dentry */
+    /* Invalidates the kernel's dentry `name` in `parent`. Called on the worker thread. */
+    void (*forget)(void *arg, uint64_t parent, const char *name);
     /* Runs `call` on the thread that serves the kernel's requests. Returns -EBUSY if it must be
      * retried, or another error if that thread has ended. */
     int (*post)(void *arg, void (*call)(void *call_arg), void *call_arg);
@@ -25,13 +27,13 @@ int invalidate_new(const struct invalidate_config *config, struct invalidate_que
  * requests must be served meanwhile, and must not wait for `done`. */
 void invalidate_pages(struct invalidate_queue *pages, uint64_t node, uint64_t offset, uint64_t size,
                       void (*done)(void *done_arg), void *done_arg);
-/* Runs `call` on the worker thread, then posts `done`. A call that opens files of the mount needs a
- * `pages` of its own, because an OPEN may wait for invalidate_pages(). */
+/* Runs `call` on the queue's worker thread, then posts `done`. A call that opens files of the mount
+ * needs a queue of its own, because an OPEN may wait for invalidate_pages(). */
 void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
                      void (*done)(void *arg), void *arg);
 /* Queues the invalidation of the dentry `name` in the directory `parent`. This needs the
  * directory's kernel lock, which a lookup may hold while it waits for invalidate_pages(). So use a
- * separate `pages` for dentries. Does nothing if the same invalidation is still waiting. */
+ * separate queue for dentries. Does nothing if the same invalidation is still waiting. */
 void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name);
 /* Posts `ended` when all earlier jobs are done. Later jobs complete without calling the kernel. */
 void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg),

@@ -1,7 +1,5 @@
-/* ops: from the kernel's requests to requests/fs.h.
- *
- * Enters from mount/fuse/session.c (FUSE); leaves to requests/fs.h, which answers through
- * mount/fuse/request.c. */
+/* The handlers of FUSE requests. Each translates a kernel request into a call of the file layer
+ * (requests/fs.h), whose answer mount/fuse/request.c sends as the reply. */
 #include "mount/caller.h"
 #include "mount/identity.h"
 #include "mount/fuse/device.h"
@@ -177,8 +175,10 @@ static void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
     fs_rmdir(fs_of(req), parent, name, request_done, request_begin(req, REPLY_ERROR, NULL));
 }
 
-/* The other end of a rename or a link; the one that the kernel names first is of the present. */
-static bool is_past(fuse_req_t req, fuse_ino_t other)
+/* Fails the request with EXDEV, and returns true, if `other` is in a snapshot. `other` is the
+ * second node of a rename or a link; the one that the kernel names first is in the live file
+ * system. */
+static bool refuse_if_in_snapshot(fuse_req_t req, fuse_ino_t other)
 {
     if (!snapshot_fs_has(fs_of(req), other))
         return false;
@@ -189,7 +189,7 @@ static bool is_past(fuse_req_t req, fuse_ino_t other)
 static void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
                       const char *new_name, unsigned flags)
 {
-    if (is_past(req, new_parent))
+    if (refuse_if_in_snapshot(req, new_parent))
         return;
     struct request *request = request_begin(req, REPLY_RENAMED, NULL);
     const struct request_rename rename = {dentry_name_of(parent, slice_str(name)),
@@ -201,7 +201,7 @@ static void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_
 
 static void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name)
 {
-    if (is_past(req, ino))
+    if (refuse_if_in_snapshot(req, ino))
         return;
     fs_link(fs_of(req), ino, parent, name, request_done, request_begin(req, REPLY_ENTRY, NULL));
 }

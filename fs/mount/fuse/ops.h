@@ -1,4 +1,5 @@
-/* ops: the table of FUSE's low-level requests, each unpacked, started and answered once. */
+/* The handlers of libfuse's low-level requests. Each unpacks a request, starts it, and replies
+ * once. */
 #ifndef TOYSTORE_FS_MOUNT_OPS_H
 #define TOYSTORE_FS_MOUNT_OPS_H
 
@@ -12,36 +13,41 @@
 #include "base/buf.h"
 #include "base/list.h"
 
-/* What the handlers find behind fuse_req_userdata. */
 struct snapshot_fs;
 struct mounted_snapshot;
 struct notify;
 struct dentry_cache;
+/* The state that all FUSE handlers of a mount share; fuse_req_userdata() returns it. */
 struct ops {
     struct fs *fs;
-    struct mounted_snapshot *view; /* the snapshot that `fs` shows; NULL: the present */
+    struct mounted_snapshot *view; /* the snapshot that `fs` shows; NULL: the live file system */
     struct snapshot_fs *snapshots;
-    struct notify *notify; /* NULL: with notify=off */
+    /* Delivers remote changes to inotify watchers; NULL with -o notify=off. */
+    struct notify *notify;
     struct dentry_cache *dentries;
     struct store_face face;
     struct toystore *node;
-    const char *secret_file; /* an absolute path; NULL: none */
-    struct list requests;    /* under way, oldest first */
+    const char *secret_file; /* absolute path of the cluster secret's file; NULL: none */
+    struct list requests;    /* the FUSE requests in progress, oldest first */
     unsigned timeout_ms;
     enum locks_where locks;
-    bool acl;                     /* the kernel enforces access control lists */
-    bool small_numbers;           /* -o inode32 */
-    struct ino32 inodes, offsets; /* with it: those of files, and of places in directories */
-    bool exports;                 /* -o export */
-    uint32_t generation;          /* of nodes that end with this mount */
-    /* The thread that opens and closes files to have the kernel write them back (mount/mappings.h).
-     */
-    _Atomic(pid_t) writer_back;  /* 0: it never has */
-    struct protocol_extra extra; /* of the request that libfuse is calling a handler for */
-    struct slice raw;            /* that request, as the kernel has sent it */
-    bool is_ending;              /* the locks are being released for good */
-    bool is_handing_over;        /* the kernel may cache no further directory entry */
-    struct buf parked;           /* raw lock requests that wait for the end of a handover */
+    bool acl;           /* the kernel enforces access control lists */
+    bool small_numbers; /* true with -o inode32: report 32-bit inode numbers */
+    /* The 32-bit mappings of inode numbers and of directory offsets, for -o inode32. */
+    struct ino32 inodes, offsets;
+    bool exports; /* true with -o export: the mount may be exported over NFS */
+    /* Random inode generation for node ids that are valid only in this mount. */
+    uint32_t generation;
+    /* ID of the thread that opens and closes mapped files to make the kernel write them back
+     * (mount/mappings.h); 0 until that first happens. */
+    _Atomic(pid_t) writer_back;
+    /* Properties of the request being dispatched that libfuse does not pass on. */
+    struct protocol_extra extra;
+    struct slice raw; /* the request being dispatched, as the kernel sent it */
+    bool is_ending;   /* true once the mount is ending and releases its file locks for good */
+    /* True while the mount moves to a new process; the kernel may then cache no further dentry. */
+    bool is_handing_over;
+    struct buf parked; /* raw lock requests that wait until the mount has moved to a new process */
 };
 
 extern const struct fuse_lowlevel_ops ops_table;
@@ -57,8 +63,8 @@ void ops_sweep(struct ops *ops);
 /* Returns true if the replies to all requests that were read have been written to the device, or
  * the requests are in `parked`. A handover relies on that. */
 bool ops_have_replied(const struct ops *ops);
-/* Takes the requests that wait for a lock out of the file layer, and moves them to `parked` without
- * a reply. Some may follow later, or be granted instead. */
+/* Cancels the file layer's waits for locks, and moves their FUSE requests to ops->parked without a
+ * reply, for a handover. Some requests may be moved only later, or be granted instead. */
 void ops_park_lock_waits(struct ops *ops);
 /* Fails all pending requests with `error`, after the file layer has stopped. */
 void ops_refuse(struct ops *ops, int error);

@@ -7,8 +7,8 @@
 
 /* The type of reply that the kernel gets on success. */
 enum reply {
-    REPLY_ERROR,   /* only the status 0 */
-    REPLY_RENAMED, /* the same, for a rename */
+    REPLY_ERROR,   /* a reply with only the status, 0 */
+    REPLY_RENAMED, /* a reply to a rename, with only the status, 0 */
     REPLY_ENTRY,
     REPLY_ATTR,
     REPLY_OPEN,
@@ -35,31 +35,40 @@ struct request {
     struct list link;
     struct ops *ops;
     struct fs *fs;
-    struct mounted_snapshot *view; /* NULL: not in a snapshot */
-    fuse_req_t req;                /* NULL once answered */
+    /* The snapshot that the request reads; NULL: the live file system. */
+    struct mounted_snapshot *view;
+    fuse_req_t req; /* libfuse's handle of the request; NULL once the reply is sent */
     enum reply reply;
-    struct protocol_call call; /* for the log */
+    struct protocol_call call; /* the operation, node and name, for log messages */
     struct fuse_file_info file;
     uint64_t begun_ns, timer;
-    bool repeatable;         /* as in struct protocol_extra */
+    /* True if the request changes nothing, so it may fail with EINTR and be sent again. */
+    bool repeatable;
     unsigned interrupted_ms; /* time since the caller received a signal */
-    bool waits;              /* waits for a lock, without a timeout, until a signal comes */
-    bool has_own_deadline;   /* its work grows with the store, and fails only without progress */
-    bool parks;              /* that wait is being cancelled for a handover */
-    struct blob *raw;        /* of such a wait: the request, to start it again */
-    struct fs_lock lock;     /* the requested lock */
-    uint64_t node;           /* the file of that lock, or of a GETATTR */
-    uint64_t changed;        /* the file whose data or size it changes; 0: none */
-    uint64_t parent;         /* the directory of a LOOKUP */
-    uint32_t thread;         /* the caller; 0: unknown */
-    bool closes;             /* a FLUSH: its caller may have ended */
-    size_t room;             /* readdir, extended attributes: size of the caller's buffer */
-    char *entries;           /* readdir */
+    /* True if the request waits for a file lock, without a timeout, until a signal comes. */
+    bool waits;
+    /* True if the request is exempt from the mount's timeout: its work grows with the store, and
+     * fails only without progress. */
+    bool has_own_deadline;
+    /* True while the wait for a lock is being cancelled, so that the mount's next process can
+     * repeat it. */
+    bool parks;
+    struct blob *raw;    /* a copy of the raw request that waits for a lock, to dispatch it again */
+    struct fs_lock lock; /* the requested lock */
+    uint64_t node;       /* node id of the file that a lock request or a GETATTR concerns */
+    uint64_t changed;    /* node id of the file whose data or size the request changes; 0: none */
+    uint64_t parent;     /* the directory of a LOOKUP */
+    uint32_t thread;     /* ID of the calling thread; 0: unknown */
+    bool closes;         /* true for a FLUSH, whose calling process may have ended */
+    size_t room;         /* size of the caller's buffer, for readdir and extended attributes */
+    char *entries;       /* buffer in which the reply to a readdir is built */
     size_t entries_used;
     uint64_t *nodes; /* readdirplus: the nodes whose lookups were counted */
     size_t node_count;
     struct request_rename *rename;
-    struct fs_answer *kept; /* waits for fs_export_node(), or for the snapshot's hold */
+    /* A copy of the answer while the reply waits for fs_export_node(), or for the hold that keeps
+     * its snapshot from expiring. */
+    struct fs_answer *kept;
 };
 
 /* Creates the state of a FUSE request, adds it to the pending requests and registers its interrupt

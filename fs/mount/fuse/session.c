@@ -148,8 +148,10 @@ static bool find_lease(void *arg, struct slice key, struct fs_lease *ret)
 struct write_back {
     struct session *session;
     uint32_t process;
-    bool complete;  /* every mapping of the process was found and written back */
-    uint64_t timer; /* 0: the thread has stalled, and all files are written back instead */
+    bool complete; /* every mapping of the process was found and written back */
+    /* Detects a stall of the writeback thread; 0: it has stalled, and all files are written back
+     * instead. */
+    uint64_t timer;
     void (*done)(void *arg);
     void *arg;
 };

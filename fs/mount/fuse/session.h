@@ -1,4 +1,5 @@
-/* session: a FUSE session on a node's own loop. */
+/* A FUSE session: mounts the file system, and serves the kernel's requests on the node's event
+ * loop. */
 #ifndef TOYSTORE_FS_MOUNT_SESSION_H
 #define TOYSTORE_FS_MOUNT_SESSION_H
 
@@ -10,49 +11,59 @@ struct session;
 struct session_config {
     struct toystore *node;
     const char *mountpoint;
-    const char *secret_file;  /* an absolute path; NULL: none */
-    const char *fuse_options; /* comma-separated, for the kernel and fusermount3 */
-    int namespace;            /* that the mount point is in: mount/namespace.h */
-    bool no_symlinks;         /* -o nosymfollow */
-    bool read_only;           /* -o ro */
+    const char *secret_file;  /* absolute path of the cluster secret's file; NULL: none */
+    const char *fuse_options; /* comma-separated mount options for the kernel and fusermount3 */
+    int namespace;            /* the mount point's mount namespace; see mount/namespace.h */
+    bool no_symlinks;         /* true with -o nosymfollow: symbolic links are not followed */
+    bool read_only;           /* true with -o ro */
     unsigned timeout_ms;
     bool debug;
-    enum locks_where locks; /* -o locks */
-    bool asks_always;       /* -o cache=none */
-    bool show_conflicts;    /* -o conflicts=show */
-    bool acl;               /* -o acl */
-    bool small_numbers;     /* -o inode32 */
-    bool exports;           /* -o export */
-    bool delegates;         /* -o delegate */
-    bool deaf;              /* -o notify=off */
-    const char *root;       /* --root, see session_moved(); NULL: the whole store */
+    enum locks_where locks; /* the scope of file locks, from -o locks */
+    bool asks_always;       /* true with -o cache=none */
+    bool show_conflicts;    /* true with -o conflicts=show */
+    bool acl;               /* true with -o acl: enforce POSIX access control lists */
+    bool small_numbers;     /* true with -o inode32: report 32-bit inode numbers */
+    bool exports;           /* true with -o export: the mount may be exported over NFS */
+    bool delegates;         /* true with -o delegate: directories may be delegated to this mount */
+    bool deaf;              /* true with -o notify=off: no inotify events for remote changes */
+    /* The store's directory to mount (--root; see session_moved()); NULL: the whole store. */
+    const char *root;
     void (*log)(void *arg, int level, const char *line);
     fs_lost_fn *lost;
-    /* On the node's thread: the session has begun to end. */
+    /* Called on the node's thread when the session begins to shut down. */
     void (*ending)(void *arg);
-    /* On the node's thread: the device has ended, and all that was open is published. */
+    /* Called on the node's thread when the FUSE connection has ended, and the changes to all open
+     * files are stored. */
     void (*ended)(void *arg);
-    /* On the node's thread: a program has asked for a handover, and waits for its result. */
+    /* Called on the node's thread when a program has asked to move the mount to a new process (a
+     * handover), and waits for the result. */
     void (*asked)(void *arg);
     void *arg;
-    /* The state of the worker whose mount this session takes over; NULL: it mounts. */
+    /* The saved state of the process whose mount this session takes over; NULL for a new mount. */
     const struct handover_session *resumed;
 };
 
-/* Mounts; requests are served once session_serve was called. -errno, with words in `error`. */
+/* Mounts the file system; requests are served only after session_serve(). Returns 0, or -errno with
+ * a message in `error`. */
 int session_new(const struct session_config *config, struct session **ret_session, char *error,
                 size_t error_size);
-int session_serve(struct session *session); /* on the node's thread, or before it runs */
-/* On the node's thread, once the kernel has looked up --root: with -o export, refuses all nodes
- * outside that directory from now on. Returns false if the directory's node is unknown. */
+/* Starts serving FUSE requests. Call it on the node's thread, or before the node runs. */
+int session_serve(struct session *session);
+/* With -o export, makes the session refuse all inodes outside the --root directory from now on.
+ * Call it on the node's thread, once the kernel has looked that directory up. Returns false if the
+ * directory's node id is unknown. */
 bool session_confine(struct session *session);
-/* That directory is there, at the mount point in this namespace. */
+/* Records that the --root directory is now attached at the mount point in the mount namespace
+ * `namespace`, and starts change notification. */
 void session_moved(struct session *session, int namespace);
-/* On the node's thread: publishes all, unmounts, and tells `ended`. */
+/* Stores all pending changes, unmounts, and calls config.ended. Call it on the node's thread. */
 void session_end(struct session *session);
-/* On the node's thread, or after it has ended: see fs_report_unpublished(). */
+/* Reports the changes that are still not stored as lost. Call it on the node's thread, or after
+ * that thread has ended. */
 void session_report_unpublished(struct session *session);
-void session_close(struct session *session); /* the node is about to be freed */
-void session_free(struct session *session);  /* the node has been freed */
+/* Closes the notification and invalidation queues. Call it before the node is freed. */
+void session_close(struct session *session);
+/* Frees the session. Call it after the node has been freed. */
+void session_free(struct session *session);
 
 #endif

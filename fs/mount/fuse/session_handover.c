@@ -22,12 +22,14 @@
 enum stage {
     SERVING,
     REQUESTED, /* requests are served while the main thread runs its checks */
-    PREPARING, /* also while files are published, delegations end, and cached dentries expire */
+    /* Requests are served while files are published, delegations end, and cached dentries
+     * expire. */
+    PREPARING,
     FINISHING, /* the device is not polled; requests end or are parked; files are published again */
     PARKING,   /* the held locks move to the placeholder session */
     SAVED,     /* the state is written, and this process must exit */
     RESTORING, /* a new worker reads the state, and waits for the device */
-    ADOPTING   /* it has the device, and moves the locks to its own session */
+    ADOPTING   /* the new worker has the device, and moves the locks to its own session */
 };
 
 #define TO(stage) (1u << (stage))

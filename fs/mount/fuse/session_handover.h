@@ -10,10 +10,10 @@
 /* ---- the old worker, after session_config.asked ---- */
 
 enum drain_result {
-    DRAIN_WAITS,      /* for the work that `ret_text` names */
-    DRAIN_WANTS_PARK, /* only session_park_locks() is missing */
+    DRAIN_WAITS,      /* the drain waits for the work that `ret_text` names */
+    DRAIN_WANTS_PARK, /* the drain is complete except for session_park_locks() */
     DRAIN_AT_REST,
-    DRAIN_FAILS /* for the reason in `ret_text` */
+    DRAIN_FAILS /* the drain has failed, for the reason in `ret_text` */
 };
 
 /* Advances the drain of FUSE requests before a handover; call it about once a millisecond. On
@@ -26,7 +26,8 @@ bool session_park_locks(struct session *session, struct toystore_op placeholder)
  * negative errno. Call it right after DRAIN_AT_REST. After a success the process must exit. */
 int session_write_state(struct session *session, struct handover_state *state);
 int session_device_fd(const struct session *session);
-/* Goes back to serving, and answers the request for the handover with `reason`. */
+/* Cancels the handover: resumes serving FUSE requests, and answers the handover ioctl with
+ * `reason`. */
 void session_refuse_handover(struct session *session, const char *reason);
 
 /* ---- the new worker, whose session_config.resumed is set ---- */

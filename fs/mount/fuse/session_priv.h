@@ -8,14 +8,16 @@
 #include "mount/fuse/session_handover.h"
 #include "mount/mount_table.h"
 
-/* The progress of a handover. */
+/* The progress of draining a FUSE session, before the mount moves to a new process (a handover). */
 struct session_drain {
-    uint64_t asker;        /* the `unique` of the ioctl that requested it */
-    unsigned publishing;   /* calls of fs_handover_publish() that have not ended */
-    bool needs_publishing; /* a request was served since the last publication */
-    bool needs_baselines;  /* likewise, since the watched directories were listed */
-    unsigned busy_steps;   /* steps in a row that have found a thread in the kernel */
-    char failure[500];     /* "": none */
+    uint64_t asker;        /* FUSE request ID (`unique`) of the ioctl that asked for the handover */
+    unsigned publishing;   /* number of fs_handover_publish() calls in progress */
+    bool needs_publishing; /* true if a request was served since pending changes were last stored */
+    /* True if a request was served since the watched directories were last listed. */
+    bool needs_baselines;
+    /* Consecutive drain steps that found one of our threads busy in the kernel. */
+    unsigned busy_steps;
+    char failure[500]; /* message that says why the drain has failed; "" if it has not */
 };
 
 /* Invalidation queues: for cached pages, for dentries, for the writeback of shared mappings, and
@@ -30,17 +32,19 @@ struct session {
     struct fuse_session *fuse;
     struct dentry_hooks dentry_hooks;
     struct device io;
-    struct fuse_buf buffer; /* for the requests that are refused at the end */
+    struct fuse_buf buffer; /* receive buffer for the requests that are refused at shutdown */
     bool init_answered, read_ahead_set, ending, unmounted;
-    bool has_device; /* the FUSE device is open: mounted by this process, or from a handover */
+    /* True if the FUSE device is open, after mounting or from the mount's previous process. */
+    bool has_device;
     unsigned device; /* the mount's minor device number */
     struct mounts_names mounts;
-    struct toystore *node; /* NULL: it has been freed */
+    struct toystore *node; /* the node that serves the mount; NULL once it has been freed */
     struct buf init_request, init_reply;
-    uint8_t stage; /* of a handover; see session_handover.c */
+    uint8_t stage; /* the stage of a move to a new process: enum stage in session_handover.c */
     struct session_drain drain;
-    uint64_t top;              /* the node of --root with -o export; else 0 */
-    struct boundary *boundary; /* NULL: the mount is not confined */
+    uint64_t top; /* node id of the --root directory with -o export; else 0 */
+    /* Refuses inodes outside the exported directory; NULL: the mount is not confined. */
+    struct boundary *boundary;
 };
 
 /* ---- session.c ---- */

@@ -1,4 +1,4 @@
-/* store_byte: see store_byte.h. */
+/* Puts one byte into the kernel's page cache; see store_byte.h. */
 #include "mount/fuse/store_byte.h"
 #include "mount/fuse/ops.h"
 

@@ -1,4 +1,5 @@
-/* store_byte: puts one byte into the kernel's page cache, which extends its size of the file. */
+/* Puts one byte into the kernel's page cache, which makes the kernel extend its cached size of the
+ * file. */
 #ifndef TOYSTORE_FS_MOUNT_FUSE_STORE_BYTE_H
 #define TOYSTORE_FS_MOUNT_FUSE_STORE_BYTE_H
 
@@ -14,7 +15,8 @@ struct byte_store {
     void *arg;
 };
 
-/* Stores the byte on the thread of `pages`, because the kernel locks the page, and posts `done`. */
+/* Puts the byte into the kernel's page cache, and then posts store.done. Runs on the worker thread
+ * of the queue `pages`, because the kernel locks the page. */
 void store_byte_queue(struct invalidate_queue *pages, struct byte_store store);
 
 #endif

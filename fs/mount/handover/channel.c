@@ -1,4 +1,4 @@
-/* channel: see channel.h. */
+/* Starts the processes of a handover, and passes messages between them; see channel.h. */
 #include "mount/handover/channel.h"
 
 #include <toystore/toystore.h>
@@ -99,7 +99,7 @@ void channel_message_close(struct channel_message *message)
 /* All that an exec needs. It is prepared before a fork, after which nothing may be allocated. */
 struct execution {
     const struct program *program;
-    char **environment; /* the array is owned */
+    char **environment; /* the new process's environment; the struct owns the array */
     char variable[VARIABLE_SIZE];
     int channel, state;
 };

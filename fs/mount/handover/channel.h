@@ -1,4 +1,4 @@
-/* channel: how the processes of a handover start each other and talk.
+/* channel: how the processes of a handover start each other and exchange messages.
  *
  * A process learns its role from the environment variable HANDOVER_VARIABLE, "ROLE CHANNEL STATE",
  * where the last two are descriptors: of a SOCK_SEQPACKET socket, and of the state file. A message
@@ -21,15 +21,17 @@
 #include <sys/types.h>
 
 #define HANDOVER_VARIABLE "TOYSTORE_HANDOVER"
-/* The last argument of a check. A release without handovers refuses it, instead of mounting. */
+/* The last argument of a process in ROLE_CHECK. A release without handovers refuses it, instead of
+ * mounting. */
 #define HANDOVER_CHECK_ARGUMENT "--handover-check"
 
 enum handover_role {
-    ROLE_FIRST,      /* started by a user; it serves until its first handover */
-    ROLE_SUPERVISOR, /* the same process from then on */
-    ROLE_CHECK,      /* only says whether it accepts the options and the state's format */
+    ROLE_FIRST, /* the process that a user started; it serves the mount until the first handover */
+    ROLE_SUPERVISOR, /* the first process after its first handover: the parent of later workers */
+    /* A trial run that only reports whether it accepts the options and the state's format. */
+    ROLE_CHECK,
     ROLE_WORKER,
-    ROLE_FALLBACK /* the old executable, after the new one has failed */
+    ROLE_FALLBACK /* the old executable, restarted after the new one has failed */
 };
 
 /* Returns this process's role in a mount handover, and the descriptors of its control socket and

@@ -36,13 +36,17 @@ struct session;
 
 struct handover {
     enum handover_role role;
-    int channel;                 /* to the supervisor; -1: this process will become it */
-    char **argv;                 /* an unparsed copy, with space for one more argument */
-    int executable;              /* a descriptor of the running executable; -1: unknown */
-    const char *obstacle;        /* why this mount can never hand over; NULL: it can */
-    struct handover_state state; /* a serving worker keeps only state.launch */
-    struct slice mapped;         /* the state file, until the new worker serves */
-    char config_copy[32];        /* the path of a file with launch.config; "": none */
+    /* Socket to the mount's supervisor process; -1: this process will become the supervisor. */
+    int channel;
+    char **argv;    /* an unparsed copy of the command line, with space for one more argument */
+    int executable; /* a descriptor of the running executable; -1: unknown */
+    const char *obstacle; /* why this mount can never move to a new process; NULL if it can */
+    /* The state passed between the mount's processes; only state.launch is kept while serving. */
+    struct handover_state state;
+    /* The memory-mapped state file of the previous process; empty once this one serves. */
+    struct slice mapped;
+    /* Path of a file with the saved text of --config (launch.config); "": none. */
+    char config_copy[32];
 };
 
 /* The parts of a running mount. */
@@ -52,8 +56,9 @@ struct handover_parts {
     struct session *session;
     struct mount_losses *losses;
     struct orderly_stop *servers;
-    int marker;    /* see supervision_begin(); -1: none */
-    int namespace; /* see mount/namespace.h */
+    /* Descriptor of the file that the remount service watches (supervision_begin()); -1: none. */
+    int marker;
+    int namespace; /* the mount point's mount namespace; see mount/namespace.h */
 };
 
 /* ---- take_over.c ---- */
@@ -75,7 +80,7 @@ void handover_note_launch(struct handover *handover, const struct mount_options 
 /* Reports the failure to the process that has started this one, and exits without any cleanup. */
 [[noreturn]] void handover_reject(const struct handover *handover, const char *reason);
 
-/* Gives the options the old worker's data directory and current seeds. */
+/* Sets the data directory and the seeds in `options` to those of the mount's previous process. */
 void handover_adjust_options(const struct handover *handover, struct mount_options *options);
 /* Runs ROLE_CHECK: tests the secrets, certificates, addresses and data directory that a worker
  * would need, reports the result to the old worker, and exits. */
@@ -84,8 +89,9 @@ void handover_adjust_options(const struct handover *handover, struct mount_optio
 /* Applies the oom_score_adj that an administrator gave the old worker; see oom_score.h. Call it
  * before any fork. */
 void handover_adopt_oom_score(const struct handover *handover);
-/* Call it before the node starts. Gives a client the old worker's member id. Until the worker
- * serves, the node offers only the old protocol version, and reports every file as open. */
+/* Prepares the node for taking over a mount; call it before the node starts. A client gets the
+ * previous process's member id. Until this process serves, the node offers only the old protocol
+ * version, and reports every file as open. */
 void handover_prepare_node(const struct handover *handover, struct toystore *node);
 /* Takes over a mount: restores its saved state, gets the FUSE device from the supervisor, and
  * starts serving. Sets parts->marker and parts->namespace. Exits on failure. */

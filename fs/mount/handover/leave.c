@@ -31,8 +31,10 @@
 
 enum {
     EXIT_FAILED = 32,
-    START_MS_MIN = 10000,   /* for a check or a new worker, however short -o timeout is */
-    PATIENCE_MS_MIN = 2000, /* with less, no worker could adopt the locks in time */
+    /* Least time allowed for a check or a new worker to start, however short -o timeout is. */
+    START_MS_MIN = 10000,
+    /* Least session timeout with which a new worker can adopt the locks in time. */
+    PATIENCE_MS_MIN = 2000,
     FALLBACK_GRACE_MS = 40000,
     CHECKS_LAST_MS = 2000 /* after a longer wait for the servers, the checks are repeated */
 };
@@ -60,14 +62,15 @@ struct leaving {
     uint8_t stage;
     struct handover *handover;
     const struct handover_parts *parts;
-    struct handover_state state; /* borrows the launch */
+    /* The state to pass to the next worker; its `launch` is borrowed. */
+    struct handover_state state;
     struct patience patience;
     struct toystore_op placeholder;
-    uint64_t deadline_ns; /* of the drain */
+    uint64_t deadline_ns; /* time by which the drain must be complete */
     uint64_t parked_ns;   /* when the parking of locks began; 0: none is held */
     bool is_returning_leases;
-    int file;          /* the state; -1: not written yet */
-    char reason[1000]; /* of a failure, or else what the drain waits for */
+    int file;          /* descriptor of the state file; -1: not written yet */
+    char reason[1000]; /* why the handover has failed, or else the work that the drain waits for */
 };
 
 static void leaving_move(struct leaving *leaving, enum stage stage)

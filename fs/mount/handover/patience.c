@@ -1,4 +1,5 @@
-/* patience: see patience.h. The probe intervals are in the members' status reports. */
+/* Finds the cluster's session timeout (patience.h) from the probe intervals in the members' status
+ * reports. */
 #include "mount/handover/patience.h"
 
 #include "core/retire/retire_delay.h"

@@ -9,9 +9,10 @@
 #include "base/base.h"
 
 struct patience {
-    uint64_t ms;       /* the minimum over this node and those that answered */
-    char unknown[100]; /* a running storage node whose timeout is unknown; "": none */
-    bool has_answered; /* that node answered without one, so it runs an earlier release */
+    uint64_t ms; /* the shortest session timeout of this node and of the nodes that answered */
+    char unknown[100]; /* names a running storage node whose session timeout is unknown; "": none */
+    /* True if the node in `unknown` answered without a timeout, so it runs an earlier release. */
+    bool has_answered;
 };
 
 /* Fetches the session timeouts of the members. It blocks, so call it outside the node's thread. */

@@ -21,8 +21,8 @@ enum { PROBE_MS = 3000, PIECE_SIZE = 4096 };
 struct probe {
     const char *seed;
     enum secret_verdict verdict;
-    int fd;          /* -1: the probe has ended */
-    struct tls *tls; /* NULL: a plain connection */
+    int fd;          /* the probe's socket; -1: the probe has ended */
+    struct tls *tls; /* the TLS state; NULL: a plain connection */
     bool has_asked;
     struct buf out, in;
 };

@@ -1,5 +1,6 @@
 /* secret_probe: finds out whether the cluster would admit a process that starts now with a secret
- * file. The running worker cannot tell from its own connections, which are older than the file. */
+ * file. The running worker cannot infer that from its own connections, which are older than the
+ * file. */
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_SECRET_PROBE_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_SECRET_PROBE_H
 

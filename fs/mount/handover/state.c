@@ -1,4 +1,4 @@
-/* state: see state.h. */
+/* Encodes and decodes the state that a mount passes to its next process; see state.h. */
 #include "mount/handover/state.h"
 
 #include "mount/fuse/handover_wire.h"

@@ -15,24 +15,26 @@ enum { HANDOVER_FORMAT = 1 };
 
 /* How the mount was started, beside its arguments. The strings are owned. */
 struct handover_launch {
-    char *executable; /* the absolute path, with its symbolic links */
-    char *directory;  /* the working directory; NULL: unknown */
-    char *config;     /* the text of --config; NULL: none */
+    char *executable; /* absolute path of the program, with symbolic links unresolved */
+    char *directory;  /* the working directory at the mount's start; NULL: unknown */
+    char *config;     /* the contents of the --config file; NULL: none */
     char *mountpoint;
-    char *data; /* NULL: a client */
+    char *data; /* the data directory; NULL if the mount is a client that stores no data */
 };
 
-/* The mount's node. */
+/* The cluster identity of the mount's node, which the next process takes over. */
 struct handover_member {
     uint64_t id, incarnation;
     struct toystore_op session;
     struct slice cluster;
-    unsigned protocol; /* the highest version that the old worker supports */
+    unsigned protocol; /* the highest protocol version that the previous process supports */
     unsigned rpc_port, gossip_port;
-    char *seeds[TOYSTORE_SEEDS_MAX]; /* owned: other storage nodes that are alive */
+    /* Addresses of other live storage nodes; the struct owns the strings. */
+    char *seeds[TOYSTORE_SEEDS_MAX];
     size_t seed_count;
-    bool has_lost; /* the mount has lost data, which its exit status must show */
-    bool is_clean; /* the session needs no sweep (core/retire/clean_end.h) */
+    bool has_lost; /* true if the mount has lost data, which its exit status must show */
+    /* True if the session needs no sweep for orphaned chunks (core/retire/clean_end.h). */
+    bool is_clean;
 };
 
 /* The FUSE session. Numbers in arrays have the machine's byte order. */
@@ -40,22 +42,26 @@ struct handover_session {
     struct slice init_request, init_reply;
     uint32_t generation;
     unsigned device;
-    uint64_t asker;                      /* the `unique` of the handover ioctl */
-    struct slice parked;                 /* unanswered lock requests, as the kernel has sent them */
-    struct slice inode_numbers, offsets; /* the arrays of -o inode32 */
-    struct slice files;                  /* fs_handover_state() */
-    struct slice views;                  /* snapshot_fs_state() */
-    struct slice watches;                /* notify_save() */
-    uint64_t top; /* the node in `files` or `views` to which the mount is confined; 0: none */
+    uint64_t asker;      /* FUSE request ID (`unique`) of the ioctl that asked for the handover */
+    struct slice parked; /* unanswered lock requests, as the kernel has sent them */
+    /* The 32-bit mappings of inode numbers and directory offsets, for -o inode32. */
+    struct slice inode_numbers, offsets;
+    struct slice files;   /* the live file system's state, encoded by fs_handover_state() */
+    struct slice views;   /* the mounted snapshots' state, encoded by snapshot_fs_state() */
+    struct slice watches; /* the state of inotify and fanotify watches, encoded by notify_save() */
+    /* Node id, in `files` or `views`, of the directory that confines the mount; 0: none. */
+    uint64_t top;
 };
 
 struct handover_state {
     struct handover_launch launch;
     struct handover_member member;
     struct handover_session session;
-    bool has_marker, has_namespace; /* their descriptors follow that of the FUSE device */
+    /* True if the descriptor of the remount service's marker file, or of the mount namespace, is
+     * passed after that of the FUSE device. */
+    bool has_marker, has_namespace;
     bool has_oom_score;
-    int oom_score; /* of the old worker */
+    int oom_score; /* the previous process's oom_score_adj */
 };
 
 void handover_state_encode(struct handover_state *state, struct buf *out);

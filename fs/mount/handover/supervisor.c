@@ -20,9 +20,10 @@ enum { STATE_FD, EXECUTABLE_FD, KEPT_FDS }; /* positions in an H message */
 
 struct supervisor {
     char **argv;
-    int signals;             /* a signalfd */
-    int ending_signal;       /* every worker gets it; 0: none has come */
-    struct candidate worker; /* pid 0: none, or this process before it was the supervisor */
+    int signals;       /* a signalfd */
+    int ending_signal; /* the termination signal received, which every worker gets; 0: none */
+    /* The current worker; pid 0: none, or this process before it was the supervisor. */
+    struct candidate worker;
 };
 
 static void take_signal(struct supervisor *supervisor)

@@ -270,10 +270,10 @@ void handover_prepare_node(const struct handover *handover, struct toystore *nod
 struct takeover {
     struct handover *handover;
     struct handover_parts *parts;
-    const char *rejection; /* NULL: none */
+    const char *rejection; /* why the takeover is refused; NULL: it is not */
     int device;
     bool is_adopting;
-    const char *failure; /* of the new executable, if this is the fallback; else "" */
+    const char *failure; /* why the new executable has failed, if this is the fallback; else "" */
 };
 
 static void restore(void *arg)

@@ -21,8 +21,9 @@ struct notify {
     struct replay *replay;
     struct watch_scan *watchers;
     struct watch_list watches;
-    bool is_stopped;       /* by a handover */
-    bool busy, ending;     /* a step is being replayed; no more will be */
+    bool is_stopped; /* true while a handover has stopped the replay */
+    /* `busy` is true while a step is replayed; `ending` once no further step will be. */
+    bool busy, ending;
     pthread_mutex_t mutex; /* protects `closed` */
     bool closed;
     bool warned_hidden;

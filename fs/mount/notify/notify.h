@@ -16,11 +16,12 @@ struct notify_config {
     struct fs *fs;
     struct dentry_cache *dentries;
     const char *mountpoint;
-    int namespace;      /* the mount point's namespace; see mount/namespace.h */
-    bool is_part;       /* the mount shows a subdirectory (--root) */
-    unsigned device;    /* the mount's minor device number */
-    bool debug;         /* log each step */
-    struct slice saved; /* by notify_save() in the previous worker; empty: there was none */
+    int namespace;   /* the mount point's namespace; see mount/namespace.h */
+    bool is_part;    /* true if the mount shows only a subdirectory (--root) */
+    unsigned device; /* the mount's minor device number */
+    bool debug;      /* true to log each replayed change */
+    /* The state from notify_save() in the mount's previous process; empty if there was none. */
+    struct slice saved;
 };
 
 /* Starts the threads that find local watches and replay remote changes for them. Call it on the
@@ -33,15 +34,22 @@ void notify_note_request(struct notify *notify, uint32_t thread);
  * the replay needs every lookup, or if the search is too expensive. `notify` may be NULL. */
 bool notify_allow_caching(struct notify *notify, unsigned ms);
 struct replay *notify_replay(const struct notify *notify);
-void notify_end(struct notify *notify);   /* on the node's thread: stops delivering events */
-void notify_close(struct notify *notify); /* call before the node is freed */
-void notify_free(struct notify *notify);  /* call after that, and after closing the device */
+/* Stops delivering events. Call it on the node's thread. */
+void notify_end(struct notify *notify);
+/* Stops the search for watches, and further posts to the node. Call it before the node is freed. */
+void notify_close(struct notify *notify);
+/* Frees `notify`. Call it after the node is freed and the FUSE device is closed. */
+void notify_free(struct notify *notify);
 
 /* ---- a handover (fs/core/changes/gap.h); `notify` may be NULL ---- */
-void notify_stop_replay(struct notify *notify); /* after the current step */
+/* Stops replaying remote changes, after the one in progress. */
+void notify_stop_replay(struct notify *notify);
 bool notify_is_replaying(const struct notify *notify);
-void notify_pause(struct notify *notify);               /* see change_feed_pause() */
-bool notify_has_baselines(const struct notify *notify); /* no listing has failed */
+/* Pauses the feed of remote changes, and starts listing the watched directories
+ * (change_feed_pause()). */
+void notify_pause(struct notify *notify);
+/* Returns true unless a listing of a watched directory has failed. */
+bool notify_has_baselines(const struct notify *notify);
 void notify_resume(struct notify *notify);
 void notify_save(struct notify *notify, struct buf *out);
 bool notify_state_is_valid(struct fs *fs, struct slice saved);

@@ -40,10 +40,10 @@ struct replay {
     _Atomic(uint64_t) verified, from, to, top;
     _Atomic(const struct feed_step *) step;
     _Atomic(int) error;
-    int done_fd;            /* see replay_done_fd() */
-    char *moved_to;         /* the mount point, if a parent has been renamed; else NULL */
-    int root;               /* -1: not open */
-    unsigned steps;         /* steps since `root` was opened */
+    int done_fd;    /* eventfd that is signalled when a step ends; see replay_done_fd() */
+    char *moved_to; /* the mount point, if a parent has been renamed; else NULL */
+    int root;       /* descriptor of the mount's root, in which calls are replayed; -1: not open */
+    unsigned steps; /* steps since `root` was opened */
     unsigned hidden_serial; /* counter for unique names in the hidden directory */
 };
 

@@ -10,9 +10,9 @@ struct replay;
 
 struct replay_config {
     const char *mountpoint;
-    unsigned device; /* the minor number, by which a moved mount point is found */
+    unsigned device; /* the mount's minor device number, by which a moved mount point is found */
     int namespace;   /* the mount point's namespace; see mount/namespace.h */
-    bool is_part;    /* the mount shows a subdirectory (--root) */
+    bool is_part;    /* true if the mount shows only a subdirectory (--root) */
 };
 
 int replay_new(const struct replay_config *config, struct replay **ret_replay);
@@ -25,8 +25,10 @@ void replay_start(struct replay *replay, struct feed_step *step);
 int replay_done_fd(const struct replay *replay);
 /* Returns the FUSE node id of the directory at the mount point; 0 if it is not known yet. */
 uint64_t replay_top(const struct replay *replay);
-int replay_error(const struct replay *replay); /* errno of the last step; 0 on success */
-void replay_free(struct replay *replay);       /* close the device first, so that its calls fail */
+/* Returns the errno of the last replayed change; 0 if it succeeded. */
+int replay_error(const struct replay *replay);
+/* Frees `replay`. Close the FUSE device first, so that the replay thread's calls fail. */
+void replay_free(struct replay *replay);
 
 /* ---- for mount/notify/replay_ops.c, while a call is being replayed ---- */
 
@@ -42,11 +44,13 @@ bool replay_is_thread(const struct replay *replay, int64_t thread);
 const char *replay_secret(const struct replay *replay);
 void replay_confirm_directory(struct replay *replay, uint64_t directory);
 
-/* Returns the step being replayed; NULL if the thread's lookups must get the real state. */
+/* Returns the remote change being replayed; NULL if the replay thread's lookups must get the real
+ * state. */
 const struct feed_step *replay_step(const struct replay *replay);
 /* These return the kernel's nodes of the step's source and target directories; 0 if none. */
 uint64_t replay_from(const struct replay *replay);
 uint64_t replay_to(const struct replay *replay);
-void replay_done(struct replay *replay); /* the call was acknowledged: clears replay_step() */
+/* Records that the replayed call was acknowledged, so that replay_step() returns NULL. */
+void replay_done(struct replay *replay);
 
 #endif

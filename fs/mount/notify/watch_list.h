@@ -6,7 +6,7 @@
 
 #include "base/base.h"
 
-/* Zero-initialized means empty. The owner frees `watches`. */
+/* A list of inotify and fanotify watches. A zeroed struct is empty. The caller frees `watches`. */
 struct watch_list {
     struct feed_watch *watches;
     size_t count;

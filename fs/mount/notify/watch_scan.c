@@ -39,17 +39,19 @@ enum { HURRIED_COST = 20 }; /* frequent scans may take a twentieth of a core */
 
 struct process {
     uint32_t pid;
-    bool ended;      /* its watches count until the next scan for children that inherit them */
-    uint64_t due_ns; /* of the next inspection; 0: none is planned */
+    /* True if the process has ended; its watches count until the next scan for children that
+     * inherit them. */
+    bool ended;
+    uint64_t due_ns; /* time of the next inspection; 0: none is planned */
     uint64_t inspected_ns, interval_ns, request_ns;
     int64_t since_ns; /* wall clock: a watch that is not in `list` was added after this */
     struct watch_list list;
 };
 
 struct scan {
-    uint64_t due_ns; /* 0: none is planned */
+    uint64_t due_ns; /* time of the next scan; 0: none is planned */
     uint64_t not_before_ns;
-    int64_t since_ns; /* wall clock: the watches that it looks for were added after this */
+    int64_t since_ns; /* wall clock: the watches that the scan searches for were added after this */
 };
 
 struct thread_slot {
@@ -60,7 +62,7 @@ struct thread_slot {
 /* A process as the last scan saw it. */
 struct scanned {
     uint32_t pid;
-    uint64_t cpu_ns; /* its CPU time before its watches were read; 0: unknown */
+    uint64_t cpu_ns; /* the process's CPU time before its watches were read; 0: unknown */
 };
 
 struct watch_scan {
@@ -69,7 +71,7 @@ struct watch_scan {
         threads[THREAD_SLOTS]; /* a cache of process_of(), for watch_scan_note_request() */
     pthread_t thread;
     /* These belong to `thread`. */
-    struct scanned *scanned; /* by ascending pid */
+    struct scanned *scanned; /* the scanned processes, by ascending pid */
     size_t scanned_count;
     bool differs, denied;
     int64_t differs_since_ns;

@@ -13,16 +13,18 @@ struct watch_scan_config {
     /* Reports all current watches after any change. New ones were added no earlier than `since_ns`
      * (wall clock). */
     void (*found)(void *arg, const struct feed_watch *watches, size_t count, int64_t since_ns);
-    /* Called at most once: a process uses the mount, but its watches may not be read. */
+    /* Reports a process that uses the mount, but whose watches we lack permission to read. Called
+     * at most once. */
     void (*denied)(void *arg, uint32_t process);
     void *arg;
-    /* When the previous worker stopped (wall clock); 0: there was none. The first report then comes
-     * after a full scan. */
+    /* Wall-clock time at which the mount's previous process stopped; 0 if there was none. After
+     * such a process, the first report follows a full scan. */
     int64_t resumed_ns;
 };
 
 int watch_scan_new(const struct watch_scan_config *config, struct watch_scan **ret_watchers);
-void watch_scan_free(struct watch_scan *watchers); /* no callback runs after this */
+/* Stops the scan and frees it. No callback runs afterwards. */
+void watch_scan_free(struct watch_scan *watchers);
 
 /* Notes that `thread` has looked up a file, as adding a watch does. Call it from one thread only,
  * before answering the request. Returns false if /proc does not show the caller. */
