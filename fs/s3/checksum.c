@@ -1,6 +1,6 @@
-/* md5.c computes MD5, OpenSSL the SHAs, and ISA-L the CRCs. Before version 2.31, ISA-L lacks
- * CRC64NVME, which then comes from a table. The three CRCs are all reflected, and start and end
- * with all bits inverted. */
+/* The checksums of S3 bodies (checksum.h). md5.c computes MD5, OpenSSL the SHAs, and ISA-L the
+ * CRCs. Before version 2.31, ISA-L lacks CRC64NVME, which then comes from a table. The three CRCs
+ * are all reflected, and start and end with all bits inverted. */
 #include "s3/checksum.h"
 
 #include "base/byte_order.h"
@@ -14,7 +14,7 @@
 
 static const struct algorithm {
     struct s3_checksum_info info;
-    uint64_t polynomial; /* reflected; 0: not a CRC */
+    uint64_t polynomial; /* the CRC's reflected polynomial; 0: not a CRC */
 } algorithms[S3_CHECKSUM_KINDS] = {
     [S3_CHECKSUM_CRC32] = {{"CRC32", "x-amz-checksum-crc32", "ChecksumCRC32", 4}, 0xedb88320},
     [S3_CHECKSUM_CRC32C] = {{"CRC32C", "x-amz-checksum-crc32c", "ChecksumCRC32C", 4}, 0x82f63b78},

@@ -11,7 +11,7 @@ enum s3_checksum_kind {
     S3_CHECKSUM_CRC64NVME,
     S3_CHECKSUM_SHA1,
     S3_CHECKSUM_SHA256,
-    S3_CHECKSUM_MD5, /* for ETags and Content-MD5 */
+    S3_CHECKSUM_MD5, /* MD5, for ETags and Content-MD5 */
     S3_CHECKSUM_KINDS
 };
 
@@ -19,20 +19,23 @@ enum { S3_MD5_SIZE = MD5_SIZE, S3_SHA256_SIZE = 32, S3_CHECKSUM_TEXT_SIZE = 45 }
 
 struct s3_checksum {
     enum s3_checksum_kind kind;
-    uint8_t bytes[S3_SHA256_SIZE]; /* a CRC is big-endian; unused bytes are zero */
+    /* The checksum's value; a CRC is big-endian, and unused bytes are zero. */
+    uint8_t bytes[S3_SHA256_SIZE];
 };
 
 struct s3_checksum_info {
-    const char *name;    /* CRC32 */
-    const char *header;  /* x-amz-checksum-crc32 */
-    const char *element; /* ChecksumCRC32 */
+    const char *name;    /* the algorithm's name, such as CRC32 */
+    const char *header;  /* the algorithm's HTTP header, such as x-amz-checksum-crc32 */
+    const char *element; /* the algorithm's XML element, such as ChecksumCRC32 */
     size_t size;
 };
-const struct s3_checksum_info *s3_checksum_info(enum s3_checksum_kind kind); /* not for NONE */
+/* Returns the names and size of a checksum kind, which must not be S3_CHECKSUM_NONE. */
+const struct s3_checksum_info *s3_checksum_info(enum s3_checksum_kind kind);
 /* Returns the checksum kind with this name, such as "CRC32", ignoring case; S3_CHECKSUM_NONE for an
  * unknown name. */
 enum s3_checksum_kind s3_checksum_named(const char *name);
-enum s3_checksum_kind s3_checksum_of_header(const char *name); /* likewise, for x-amz-checksum-* */
+/* Returns the checksum kind of an x-amz-checksum-* header name; S3_CHECKSUM_NONE if unknown. */
+enum s3_checksum_kind s3_checksum_of_header(const char *name);
 /* Returns the name of a required digest that OpenSSL lacks, or NULL if it has them all. */
 const char *s3_checksum_missing(void);
 
@@ -51,8 +54,10 @@ struct s3_hasher {
 };
 void s3_hasher_begin(struct s3_hasher *hasher, enum s3_checksum_kind kind);
 void s3_hasher_add(struct s3_hasher *hasher, struct slice data);
-struct s3_checksum s3_hasher_end(struct s3_hasher *hasher); /* also frees it */
-void s3_hasher_free(struct s3_hasher *hasher);              /* may be repeated */
+/* Returns the finished checksum, and frees the hasher. */
+struct s3_checksum s3_hasher_end(struct s3_hasher *hasher);
+/* Frees the hasher. Calling it again is harmless. */
+void s3_hasher_free(struct s3_hasher *hasher);
 
 struct s3_checksum s3_checksum_of(enum s3_checksum_kind kind, struct slice data);
 /* Makes *first, a CRC, the CRC of its data followed by the `second_size` bytes of `second`. */

@@ -1,3 +1,4 @@
+/* The table of S3 errors, and the mapping from errno values to them; see errors.h. */
 #include "s3/errors.h"
 
 #include "base/base.h"

@@ -14,7 +14,8 @@ struct s3_error_info {
     unsigned status;
     const char *message;
 };
-const struct s3_error_info *s3_error_info(enum s3_error error); /* not for S3_OK */
+/* Returns the code, HTTP status and default message of an error other than S3_OK. */
+const struct s3_error_info *s3_error_info(enum s3_error error);
 /* Maps a negative errno from the vfs to an S3 error. An unknown errno becomes
  * S3_SERVICE_UNAVAILABLE, which clients retry. */
 enum s3_error s3_error_from_errno(int error);

@@ -1,8 +1,8 @@
 /* exchange: the server's side of a request (request.h), shared by the files that serve it.
  *
  * An exchange has two owners: its connection, until `gone`, and its handler, until `ended`. The
- * steps before the handler (admit.c) count as the handler. The exchange is freed when both have let
- * go. The handler's callbacks run only from the exchange's timer, never inside a handler
+ * steps before the handler (admit.c) count as the handler. The exchange is freed when both have
+ * released it. The handler's callbacks run only from the exchange's timer, never inside a handler
  * of the connection. */
 #ifndef TOYSTORE_FS_S3_EXCHANGE_H
 #define TOYSTORE_FS_S3_EXCHANGE_H
@@ -18,22 +18,22 @@
 enum { S3_SHARED_MAX = 8 };
 
 struct s3_server {
-    struct toystore *node; /* NULL once it has been freed */
+    struct toystore *node; /* the node that runs the server; NULL once it has been freed */
     struct vfs_pool pool;
     struct s3_parking parking;
     struct listener listener;
-    struct admission admission; /* only for the certificate */
+    struct admission admission; /* holds the TLS certificate; S3 does not use its passwords */
     struct s3_keyring keyring;
     struct md5_queue md5_queue;
-    char *domain; /* or NULL */
-    bool traces;  /* the node has --log-level debug */
+    char *domain; /* the --s3-domain for virtual-hosted bucket names; NULL: none */
+    bool traces;  /* true if the node logs state transitions (--log-level debug) */
     uint64_t next_id;
     struct list exchanges;
     struct {
         const struct s3_shared_kind *kind;
         void *state;
     } shared[S3_SHARED_MAX];
-    struct s3_lifecycle *lifecycle; /* NULL until the node runs */
+    struct s3_lifecycle *lifecycle; /* the daily run of lifecycle rules; NULL until the node runs */
 };
 
 /* How far the request has been read. */
@@ -50,19 +50,20 @@ struct s3_input {
     enum s3_input_state state;
     enum s3_error error;
     struct s3_payload payload;
-    struct blob *waiting; /* the next piece from the connection, or NULL */
-    bool is_complete;     /* no piece follows `waiting` */
-    bool is_decoding;     /* a bulk thread has `payload`, `raw`, `rest` and `decoded` */
-    struct blob *raw;     /* the piece that is being decoded */
-    struct slice rest;    /* of `raw` */
-    struct buf decoded;   /* not yet delivered; it is full at its capacity */
-    size_t hashed;        /* bytes of `decoded` that have been passed on for the MD5 */
-    struct blob *hashing; /* the piece of `md5_request`, which has the payload's MD5; or NULL */
+    struct blob *waiting; /* the next piece of the body from the connection; NULL: none yet */
+    bool is_complete;     /* true if no piece of the body follows `waiting` */
+    bool is_decoding;  /* true while a worker thread uses `payload`, `raw`, `rest` and `decoded` */
+    struct blob *raw;  /* the piece of the body that is being decoded */
+    struct slice rest; /* the part of `raw` that is not decoded yet */
+    /* Decoded bytes not yet delivered to the handler; full when it reaches its capacity. */
+    struct buf decoded;
+    size_t hashed;        /* bytes of `decoded` that have been passed to the MD5 queue */
+    struct blob *hashing; /* the piece that `md5_request` is adding to the body's MD5; NULL: none */
     struct md5_request md5_request;
-    struct blob *delivered; /* the handler's current piece */
+    struct blob *delivered; /* the decoded piece that the handler is processing */
     uint64_t discarded;     /* bytes received after a failure or the response */
-    bool wanted;            /* s3_body_read() has been called */
-    s3_piece_fn *done;      /* of the read in progress, or NULL */
+    bool wanted;            /* true once the handler has called s3_body_read() */
+    s3_piece_fn *done;      /* callback of the s3_body_read() in progress; NULL: none */
     void *arg;
 };
 
@@ -73,21 +74,24 @@ struct s3_output {
     unsigned status;
     struct s3_fields headers;
     struct MHD_Response *response;
-    bool queued;         /* given to libmicrohttpd */
-    bool failed;         /* for the metrics: a 5xx error followed a status of success */
-    bool refused;        /* the request has ended with any error */
-    uint64_t size;       /* of a stream */
-    struct slice unsent; /* of a stream, or of what follows an early 200; not yet pulled */
-    void (*done)(void *arg, bool sent); /* of the write in progress, or NULL */
+    bool queued;   /* true once the response has been queued in libmicrohttpd */
+    bool failed;   /* true if a 5xx error followed a success status; for the metrics */
+    bool refused;  /* true if the request has ended with an error of any kind */
+    uint64_t size; /* bytes in the body of a streamed response */
+    /* Bytes that the connection has yet to pull: of a streamed body, or of the text that follows an
+     * early status 200. */
+    struct slice unsent;
+    /* Callback of the s3_stream_write() in progress; NULL: none. */
+    void (*done)(void *arg, bool sent);
     void *arg;
-    uint64_t timer; /* s3_keep_alive() */
+    uint64_t timer; /* the timer that sends the spaces of s3_keep_alive() */
 };
 
 struct s3_exchange {
     struct s3_request request;
     struct list link; /* in server->exchanges */
     struct s3_server *server;
-    struct connection *connection; /* NULL once `gone` */
+    struct connection *connection; /* the client's connection; NULL once `gone` is set */
     enum s3_phase phase;
     bool gone, ended;
     uint64_t timer;
@@ -96,20 +100,24 @@ struct s3_exchange {
     struct s3_head head;
     struct s3_claim claim;
     struct s3_signer signer;
-    struct s3_access_key key; /* a copy of the one that signed; else its id is NULL */
-    bool only_if_public;      /* that key does not allow the request, but the bucket may */
+    /* A copy of the access key that signed the request; its id is NULL if none did. */
+    struct s3_access_key key;
+    /* True if the access key does not allow the request, but the bucket's public access may. */
+    bool only_if_public;
     struct s3_keyring_waiter waiter;
-    enum s3_error revoked; /* why that key can no longer be trusted, or S3_OK */
-    uint64_t checked_ns;   /* when a read of the keys ended that the next callback waited for */
-    uint64_t paused_ns;    /* since when that callback has waited for the keys */
-    uint64_t keys_timer;   /* for the next read after one that failed */
+    enum s3_error revoked; /* why the request's access key can no longer be trusted, or S3_OK */
+    /* When the access keys were reread for the pending handler callback; 0 if they were not. */
+    uint64_t checked_ns;
+    uint64_t paused_ns;  /* when the transfer began to wait for a read of the access keys */
+    uint64_t keys_timer; /* the timer that retries a failed read of the access keys; 0: none */
     struct {
-        void (*done)(void *arg); /* of s3_recheck_key(), or NULL */
+        void (*done)(void *arg); /* callback of the s3_recheck_key() in progress, or NULL */
         void *arg;
     } recheck;
 
     struct vfs *vfs, *second_vfs;
-    struct vfs_file *kept_open; /* in `vfs`; see s3_keep_open() */
+    /* The multipart upload's file in `vfs`, to keep open for the next part (s3_keep_open()). */
+    struct vfs_file *kept_open;
     struct s3_cleanup *cleanups;
     struct s3_input input;
     struct s3_output output;
@@ -122,20 +130,23 @@ static inline struct s3_exchange *s3_exchange_of(struct s3_request *request)
 
 /* ---- exchange.c ---- */
 struct s3_exchange *s3_exchange_new(struct s3_server *server, struct connection *connection);
-/* Frees the exchange, or leaves that to its timer if a bulk thread still uses it. */
+/* Frees the exchange, or leaves that to its timer if a worker thread still uses it. */
 void s3_exchange_free(struct s3_exchange *exchange);
 /* Schedules the exchange's timer to run at once. The timer completes the handler's pending read or
  * write if that is ready, or frees the exchange if both the connection and the handler have
  * finished. */
 void s3_exchange_schedule(struct s3_exchange *exchange);
 void s3_exchange_resume(struct s3_exchange *exchange);
-void s3_exchange_end(struct s3_exchange *exchange); /* the handler lets go */
+/* Releases the handler's ownership of the exchange. */
+void s3_exchange_end(struct s3_exchange *exchange);
 void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *kind);
 
 /* ---- admit.c: from the headers to the handler ---- */
 void s3_admit(struct s3_exchange *exchange);
-void s3_admit_identified(struct s3_exchange *exchange); /* continues after s3_identify() */
-void s3_fail_refused(struct s3_exchange *exchange);     /* ends it with the head's refusal */
+/* Continues the checks of a request after s3_identify() has checked its signature. */
+void s3_admit_identified(struct s3_exchange *exchange);
+/* Ends the request with the error that s3_refuse() has recorded in its head. */
+void s3_fail_refused(struct s3_exchange *exchange);
 
 /* ---- auth/identify.c ---- */
 /* Checks the signature, if any. Then ends the request, or calls s3_admit_identified(). */
@@ -147,10 +158,12 @@ bool s3_identity_is_current(struct s3_exchange *exchange);
 
 /* ---- body.c ---- */
 bool s3_input_has_room(const struct s3_exchange *exchange);
-void s3_input_take(struct s3_exchange *exchange, struct blob *piece); /* takes it over */
+/* Takes ownership of a received piece of the request's body. */
+void s3_input_take(struct s3_exchange *exchange, struct blob *piece);
 void s3_input_end(struct s3_exchange *exchange);
 void s3_input_fail(struct s3_exchange *exchange, enum s3_error error);
-bool s3_input_is_due(const struct s3_exchange *exchange); /* a read can be answered */
+/* Returns true if the handler's pending s3_body_read() can be answered. */
+bool s3_input_is_due(const struct s3_exchange *exchange);
 void s3_input_deliver(struct s3_exchange *exchange);
 
 /* ---- reply.c ---- */
@@ -160,7 +173,8 @@ void s3_output_set(struct s3_exchange *exchange, unsigned status, struct MHD_Res
 struct MHD_Response *s3_output_copy(struct s3_exchange *exchange, struct slice body);
 
 /* ---- stream.c ---- */
-bool s3_output_is_due(const struct s3_exchange *exchange); /* a write can be answered */
+/* Returns true if the handler's pending s3_stream_write() can be answered. */
+bool s3_output_is_due(const struct s3_exchange *exchange);
 void s3_output_deliver(struct s3_exchange *exchange);
 enum pull_result s3_output_pull(struct s3_exchange *exchange, struct blob **ret);
 /* Sends `document` as the rest of a response for which s3_keep_alive() has already sent status 200

@@ -1,3 +1,4 @@
+/* Decodes the request line and the headers of an S3 request; see head.h. */
 #include "s3/head.h"
 
 #include "http/escape.h"

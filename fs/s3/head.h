@@ -19,21 +19,22 @@ struct s3_fields {
 /* Appends a field without copying its texts. */
 void s3_fields_add(struct s3_fields *fields, struct arena *arena, const char *name,
                    const char *value);
-/* The value of the first field with this name, or NULL. */
+/* Returns the value of the first header or parameter in `fields` with this name, or NULL. */
 const char *s3_field_find(const struct s3_field *fields, size_t count, const char *name);
 
-/* Start with the zero value. All texts are in `arena`. */
+/* The request line and headers of an S3 request. Start with the zero value. All texts are in
+ * `arena`. */
 struct s3_head {
     struct arena arena;
     const char *method;
-    const char *raw_path; /* as sent */
-    const char *path;     /* decoded; starts with "/" */
+    const char *raw_path; /* the URL's path as the client sent it */
+    const char *path;     /* the URL's path, percent-decoded; starts with "/" */
     struct s3_fields query;
-    struct s3_fields headers; /* lowercase names, trimmed values */
+    struct s3_fields headers; /* the request's headers, with lowercase names and trimmed values */
     size_t size;
 
     enum s3_error error;
-    const char *message; /* NULL: that of errors.def */
+    const char *message; /* the message for `error`; NULL: the default in errors.def */
 };
 
 /* These fill the head, and must be called in this order: the first parses the URL into path and
@@ -44,13 +45,16 @@ bool s3_head_add_header(struct s3_head *head, const char *name, const char *valu
 bool s3_head_finish(struct s3_head *head, const char *method);
 void s3_head_free(struct s3_head *head);
 
-const char *s3_head_header(const struct s3_head *head, const char *lowercase_name); /* or NULL */
-const char *s3_head_query(const struct s3_head *head, const char *name);            /* or NULL */
+/* Returns the value of a request header, or NULL if it is absent. */
+const char *s3_head_header(const struct s3_head *head, const char *lowercase_name);
+/* Returns the value of a query parameter, or NULL if it is absent. */
+const char *s3_head_query(const struct s3_head *head, const char *name);
 /* Returns the value of a header, or else of the query parameter with that name, ignoring case; NULL
  * if there is neither. Presigned URLs carry x-amz-* headers in their query. */
 const char *s3_head_value(const struct s3_head *head, const char *lowercase_name);
 
-/* Percent-decodes into the arena; "+" becomes `plus`. NULL if malformed or with a NUL byte. */
+/* Returns `text` percent-decoded, in the head's arena; "+" becomes `plus`. Returns NULL if the text
+ * is malformed or would contain a NUL byte. */
 char *s3_head_decode(struct s3_head *head, struct slice text, char plus);
 char *s3_head_lowercase(struct s3_head *head, const char *text);
 /* Removes the next item from a list whose items are separated by `separator`, and trims it. Returns

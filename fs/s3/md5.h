@@ -12,7 +12,7 @@ enum { MD5_SIZE = 16, MD5_BLOCK_SIZE = 64, MD5_LANES = 4 };
 
 struct md5 {
     uint32_t state[4];
-    uint64_t size;                   /* of all input so far */
+    uint64_t size;                   /* bytes of input so far */
     uint8_t partial[MD5_BLOCK_SIZE]; /* the input after the last whole block */
 };
 

@@ -19,7 +19,8 @@ struct md5_queue {
 
 struct md5_request {
     struct md5_input input;
-    /* `cancelled`: the node stops, and the data was not hashed. */
+    /* Called when the data has been hashed, or with `cancelled` if the node stops and the data was
+     * not hashed. */
     void (*done)(struct md5_request *request, bool cancelled);
     struct list link;
 };

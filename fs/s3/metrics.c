@@ -11,7 +11,8 @@ enum { OPERATIONS = S3_OPERATION_UNKNOWN + 1, STATUS_END = 600 };
 
 static struct {
     struct durations durations;
-    uint64_t by_status[STATUS_END]; /* [0]: the client left before the response */
+    /* Requests by HTTP status; [0]: the client left before the response. */
+    uint64_t by_status[STATUS_END];
 } operations[OPERATIONS];
 static uint64_t received_bytes, sent_bytes, failures;
 

@@ -1,3 +1,4 @@
+/* Validates bucket names and object keys, and encodes and decodes S3's texts; see names.h. */
 #include "s3/names.h"
 
 #include "base/utf8.h"

@@ -6,15 +6,16 @@
 #include "base/utf8.h"
 #include "s3/errors.h"
 
-enum { S3_KEY_MAX = 1024 }; /* bytes */
+enum { S3_KEY_MAX = 1024 }; /* most bytes in an object key */
 
 /* Whether a top-level directory with this name is a bucket: any file name in UTF-8 that does not
  * start with ".", except lost+found. CreateBucket has stricter rules. */
 bool s3_is_bucket_name(const char *name);
-/* Follows the key of a directory object in the key that has its lock (versions/directory_lock.c).
- */
+/* The name that is appended to a directory object's key to form the hidden key that holds its
+ * object lock (versions/directory_lock.c). */
 #define S3_STAND_IN_NAME ".toystore-directory-lock"
-/* Whether this is that name, or one that holds files that a mirror is still receiving. */
+/* Returns true if `name` is S3_STAND_IN_NAME, or names a directory with files that a mirror is
+ * still receiving. */
 bool s3_is_reserved_name(struct slice name);
 /* Drops the leading slashes of *key, and checks that the rest is a relative path, which may end
  * with one "/". Returns S3_OK, S3_INVALID_URI (not UTF-8), S3_INVALID_KEY, S3_RESERVED_KEY or

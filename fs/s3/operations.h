@@ -17,15 +17,18 @@ enum s3_target { S3_ON_SERVICE, S3_ON_BUCKET, S3_ON_OBJECT, S3_ON_HEALTH };
 
 /* The rights that the server checks before the handler starts. */
 enum s3_needs {
-    S3_NEEDS_NOTHING,      /* the handler decides */
-    S3_NEEDS_IDENTITY,     /* any access key; the handler filters with s3_sees_bucket() */
-    S3_NEEDS_BUCKET,       /* s3_sees_bucket() */
-    S3_NEEDS_BUCKET_READ,  /* s3_allows() for the whole bucket */
-    S3_NEEDS_BUCKET_WRITE, /* likewise */
-    S3_NEEDS_SOME_WRITE,   /* s3_sees_bucket() and not read-only; the handler checks each key */
-    S3_NEEDS_PREFIX,       /* may read every key that starts with the parameter "prefix" */
+    S3_NEEDS_NOTHING,     /* the server checks no right; the handler decides */
+    S3_NEEDS_IDENTITY,    /* any access key; the handler filters with s3_sees_bucket() */
+    S3_NEEDS_BUCKET,      /* the access key must cover some part of the bucket (s3_sees_bucket()) */
+    S3_NEEDS_BUCKET_READ, /* the right to read the whole bucket */
+    S3_NEEDS_BUCKET_WRITE, /* the right to write the whole bucket */
+    /* An access key that is not read-only and covers some part of the bucket; the handler checks
+     * each object key. */
+    S3_NEEDS_SOME_WRITE,
+    S3_NEEDS_PREFIX, /* the right to read every key that starts with the parameter "prefix" */
     S3_NEEDS_OBJECT_READ,
-    S3_NEEDS_OBJECT_CREATE, /* the writer checks s3_may_replace() if the object exists */
+    /* The right to create the object; if it exists, the writer also checks s3_may_replace(). */
+    S3_NEEDS_OBJECT_CREATE,
     S3_NEEDS_OBJECT_WRITE
 };
 
@@ -33,21 +36,23 @@ enum { S3_DOCUMENT_MAX = 1 << 20 };
 
 enum s3_body {
     S3_BODY_NONE,        /* a body is refused */
-    S3_BODY_XML,         /* up to S3_DOCUMENT_MAX bytes, parsed into `document` */
-    S3_BODY_XML_OR_NONE, /* likewise, but may be empty */
-    S3_BODY_TEXT,        /* up to S3_DOCUMENT_MAX bytes, in `body` */
-    S3_BODY_STREAM       /* up to S3_BODY_MAX bytes, through s3_body_read() */
+    S3_BODY_XML,         /* XML of up to S3_DOCUMENT_MAX bytes, parsed into request->document */
+    S3_BODY_XML_OR_NONE, /* like S3_BODY_XML, but the body may be empty */
+    S3_BODY_TEXT,        /* text of up to S3_DOCUMENT_MAX bytes, in request->body */
+    S3_BODY_STREAM       /* up to S3_BODY_MAX bytes, which the handler reads with s3_body_read() */
 };
 
 enum {
-    S3_NO_LOOKUP = 1,     /* the bucket is not looked up, and need not exist */
-    S3_BUCKET_XATTRS = 2, /* the handler needs `bucket_xattrs` */
-    S3_COPY_SOURCE = 4,   /* chosen if x-amz-copy-source is present */
+    S3_NO_LOOKUP = 1, /* the bucket is not looked up, and need not exist */
+    /* The bucket's extended attributes are read into request->bucket_xattrs. */
+    S3_BUCKET_XATTRS = 2,
+    S3_COPY_SOURCE = 4, /* the operation is chosen if the header x-amz-copy-source is present */
     /* x-amz-checksum-* describes the finished object, not the body, and is left to the handler. */
     S3_OBJECT_CHECKSUM = 8,
-    /* The headers describe a new object, a new bucket or an ACL, so grants and locks count. */
+    /* The headers describe a new object, a new bucket or an ACL, so unsupported headers for ACL
+     * grants, object lock and the like are refused, not ignored. */
     S3_DESCRIBES = 256,
-    S3_LONG_LIST = 512 /* the document may have S3_XML_MAX bytes */
+    S3_LONG_LIST = 512 /* the XML body may have up to S3_XML_MAX bytes */
 };
 
 #endif

@@ -1,5 +1,5 @@
-/* orderly_stop: brings the HTTP and S3 servers and the file layer of a process to rest, before its
- * node stops or its mount is handed over.
+/* orderly_stop: drains the HTTP and S3 servers and the file layer of a process, before its node
+ * stops or its mount is handed over.
  *
  *   1. The servers take no further request, and those in progress get 30 s.
  *   2. The remaining requests are broken off, and clean up after themselves.
@@ -13,10 +13,10 @@
 
 struct orderly_stop {
     struct toystore *node;
-    struct http *http;    /* may be NULL */
-    struct s3_server *s3; /* may be NULL */
+    struct http *http;    /* the HTTP server to drain; NULL: none */
+    struct s3_server *s3; /* the S3 server to drain; NULL: none */
     enum node_ending ending;
-    uint64_t began_ns; /* 0 at first */
+    uint64_t began_ns; /* when the stop began; 0 until then */
 };
 
 /* These functions block. Call them on a thread that is not the node's. */

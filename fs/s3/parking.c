@@ -11,7 +11,7 @@ struct parked {
     char *upload_id;
     struct vfs *vfs;
     struct vfs_file *file;
-    uint64_t timer; /* 0: none */
+    uint64_t timer; /* the timer that closes the file; 0: none */
 };
 
 void s3_parking_init(struct s3_parking *parking, struct vfs_pool *pool)

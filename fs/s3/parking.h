@@ -10,7 +10,7 @@
 
 struct s3_parking {
     struct vfs_pool *pool;
-    struct list parked; /* the oldest first */
+    struct list parked; /* the cached open uploads, oldest first */
     size_t count;
 };
 
@@ -20,7 +20,8 @@ void s3_parking_init(struct s3_parking *parking, struct vfs_pool *pool);
  * stopped, the file cannot be closed, and both stay. */
 void s3_parking_put(struct s3_parking *parking, const char *upload_id, struct vfs *vfs,
                     struct vfs_file *file);
-void s3_parking_clear(struct s3_parking *parking); /* closes all files now */
+/* Closes the files of all cached uploads now. */
+void s3_parking_clear(struct s3_parking *parking);
 /* Takes back the vfs and open file that s3_parking_put() last cached for an upload, or NULL. */
 struct vfs *s3_parking_take(struct s3_parking *parking, const char *upload_id,
                             struct vfs_file **ret_file);

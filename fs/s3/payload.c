@@ -1,3 +1,5 @@
+/* Decodes the aws-chunked framing of a request's body, and verifies its digests and signatures; see
+ * payload.h. */
 #include "s3/payload.h"
 
 #include "http/headers.h"

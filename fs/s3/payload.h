@@ -10,34 +10,40 @@
 #include "s3/route.h"
 
 enum s3_payload_state {
-    S3_PAYLOAD_PLAIN,      /* no framing */
-    S3_PAYLOAD_CHUNK_SIZE, /* in the line SIZE[;chunk-signature=HEX] */
+    S3_PAYLOAD_PLAIN,      /* the body has no aws-chunked framing */
+    S3_PAYLOAD_CHUNK_SIZE, /* parsing a chunk's header line, SIZE[;chunk-signature=HEX] */
     S3_PAYLOAD_CHUNK_DATA,
-    S3_PAYLOAD_CHUNK_END, /* in the line break after the data */
-    S3_PAYLOAD_TRAILER    /* after the chunk of size 0 */
+    S3_PAYLOAD_CHUNK_END, /* parsing the line break after a chunk's data */
+    S3_PAYLOAD_TRAILER    /* parsing the trailer, after the chunk of size 0 */
 };
 
 enum { S3_PAYLOAD_LINE_MAX = 128 };
 
 struct s3_payload {
-    /* For the caller. */
-    uint64_t announced;               /* decoded bytes, or S3_SIZE_UNKNOWN */
-    struct s3_checksum md5, checksum; /* after s3_payload_end(); kind NONE if not computed */
-    struct s3_hasher md5_hasher; /* the caller adds all decoded data, and may use another thread */
+    /* The caller may use the next four fields. */
+    /* The decoded body's size in bytes as the headers state it, or S3_SIZE_UNKNOWN. */
+    uint64_t announced;
+    /* The body's digests, set by s3_payload_end(); kind NONE if not computed. */
+    struct s3_checksum md5, checksum;
+    /* The body's running MD5. The caller adds all decoded data, and may use another thread. */
+    struct s3_hasher md5_hasher;
 
     enum s3_payload_state state;
     uint64_t size, limit;
     enum s3_error too_large;
     struct s3_hasher checksum_hasher;
-    struct s3_hasher sha256_hasher; /* of the plain body, or of the current signed chunk */
-    struct s3_checksum expected_md5, expected_sha256, expected_checksum; /* or kind NONE */
+    /* Running SHA-256 of the plain body, or of the current signed chunk. */
+    struct s3_hasher sha256_hasher;
+    /* The digests that the client has sent; kind NONE where it sent none. */
+    struct s3_checksum expected_md5, expected_sha256, expected_checksum;
 
-    struct s3_signer signer; /* its scope is NULL unless the chunks are signed */
+    /* Verifies chunk signatures; its scope is NULL unless the chunks are signed. */
+    struct s3_signer signer;
     uint64_t chunk_left;
     char chunk_signature[2 * S3_SHA256_SIZE];
     char line[S3_PAYLOAD_LINE_MAX + 1];
     size_t line_size;
-    enum s3_checksum_kind trailer; /* as announced by x-amz-trailer */
+    enum s3_checksum_kind trailer; /* the kind of trailing checksum that x-amz-trailer announces */
     struct s3_checksum trailer_hash;
     bool trailer_needs_signature;
     unsigned trailer_lines;
@@ -60,6 +66,7 @@ bool s3_payload_reads_data(const struct s3_payload *payload);
 /* Finishes decoding at the end of the body, and sets `md5` and `checksum`. S3_OK means that the
  * body was complete, and matched every digest and signature. */
 enum s3_error s3_payload_end(struct s3_payload *payload);
-void s3_payload_free(struct s3_payload *payload); /* accepts the zero value */
+/* Frees the decoder's state. Accepts a zeroed payload. */
+void s3_payload_free(struct s3_payload *payload);
 
 #endif

@@ -28,11 +28,12 @@
 #define S3_OWNER "toystore"
 
 struct s3_field {
-    const char *name, *value; /* a parameter without "=" has the value "" */
+    /* A header or query parameter; a parameter without "=" has the value "". */
+    const char *name, *value;
 };
 
 struct s3_identity {
-    const char *name; /* of the access key; NULL: the request is anonymous and has no rights */
+    const char *name; /* the access key's name; NULL: the request is anonymous and has no rights */
     struct s3_grant grant;
 };
 
@@ -40,56 +41,65 @@ struct s3_identity {
 struct s3_request {
     enum s3_operation operation;
     enum s3_method method;
-    const char *id;     /* x-amz-request-id */
-    const char *bucket; /* NULL for ListBuckets */
-    const char *key;    /* accepted by s3_key_check(); may end with "/"; NULL for a bucket */
-    bool secure;        /* received over HTTPS */
-    bool virtual_host;  /* the Host header named the bucket */
-    /* Percent-decoded, without NUL bytes, each name at most once. May be invalid UTF-8. */
+    const char *id;     /* the request ID, sent as x-amz-request-id */
+    const char *bucket; /* the bucket's name; NULL for ListBuckets */
+    /* The object key, checked by s3_key_check(); may end with "/"; NULL for a bucket request. */
+    const char *key;
+    bool secure;       /* true if the request came over HTTPS */
+    bool virtual_host; /* true if the Host header named the bucket */
+    /* The query parameters: percent-decoded, without NUL bytes, each name at most once. May be
+     * invalid UTF-8. */
     const struct s3_field *query;
     size_t query_count;
-    /* Names are lowercase, and repeated headers are joined with ",". The x-amz-* parameters of a
-     * presigned URL are here too. "aws-chunked" has been removed from content-encoding. */
+    /* The request's headers. Names are lowercase, and repeated headers are joined with ",". The
+     * x-amz-* parameters of a presigned URL are here too. "aws-chunked" has been removed from
+     * content-encoding. */
     const struct s3_field *headers;
     size_t header_count;
     struct s3_identity identity;
 
-    /* The bucket's directory, for use as `at`. NULL with S3_NO_LOOKUP. */
+    /* The bucket's directory, from which object paths are resolved. NULL if the operation has
+     * S3_NO_LOOKUP. */
     struct vfs_node *bucket_node;
     struct stat bucket_attr;
-    /* Its extended attributes. Read with S3_BUCKET_XATTRS, for anonymous requests, and for requests
-     * with an Origin header or an object's x-amz-acl. */
+    /* The bucket directory's extended attributes. Read with S3_BUCKET_XATTRS, for anonymous
+     * requests, and for requests with an Origin header or an object's x-amz-acl. */
     const struct vfs_xattr *bucket_xattrs;
     size_t bucket_xattr_count;
     struct bucket_settings settings;
-    /* For a change under object lock: the trusted time (vfs/trusted_clock.h). Its upper bound is
-     * relative to the monotonic clock, since an upload takes time. */
+    /* Bounds of the cluster's trusted time (vfs/trusted_clock.h), read for a change under object
+     * lock. The upper bound is an offset from the monotonic clock, since an upload takes time. */
     int64_t earliest_ns, latest_offset_ns;
 
-    /* Only s3/versions/ writes these: the version that was inspected or will be stored, and the ID
-     * that a successful response gives to a new one, or NULL. */
+    /* `version` is the object version that was inspected or will be stored. `new_version` is the ID
+     * that a successful response reports for a new version, or NULL. Only s3/versions/ writes
+     * them. */
     struct object_version version;
     const char *new_version;
 
     /* With S3_COPY_SOURCE: the object that x-amz-copy-source names. The identity may read it, but
      * neither it nor its bucket has been looked up. */
     const char *source_bucket, *source_key;
-    const char *source_version; /* or NULL */
+    const char *source_version; /* the copy source's version ID; NULL: none was given */
 
-    /* Decoded bytes as announced, or S3_SIZE_UNKNOWN. A body of another size is an error. */
+    /* The decoded body's size in bytes as the headers state it, or S3_SIZE_UNKNOWN. A body of
+     * another size is an error. */
     uint64_t body_size;
-    /* With S3_BODY_XML, the root element; NULL only for S3_BODY_XML_OR_NONE without a body. */
+    /* The root element of an XML body (S3_BODY_XML); NULL only for S3_BODY_XML_OR_NONE without a
+     * body. */
     const struct s3_element *document;
-    struct slice body; /* with S3_BODY_XML and S3_BODY_TEXT: all of it, verified */
-    /* With S3_BODY_STREAM, valid once the last piece has been delivered. */
+    struct slice body; /* the whole verified body, with S3_BODY_XML and S3_BODY_TEXT */
+    /* The MD5 of a streamed body (S3_BODY_STREAM), valid once the last piece has been delivered. */
     uint8_t body_md5[S3_MD5_SIZE];
     /* The x-amz-checksum-* that the body matched, or kind S3_CHECKSUM_NONE. The server repeats it
      * in a successful response to S3_BODY_STREAM. */
     struct s3_checksum body_checksum;
 };
 
-const char *s3_header(const struct s3_request *request, const char *lowercase_name); /* or NULL */
-const char *s3_query(const struct s3_request *request, const char *name);            /* or NULL */
+/* Returns the value of a request header, or NULL if it is absent. */
+const char *s3_header(const struct s3_request *request, const char *lowercase_name);
+/* Returns the value of a query parameter, or NULL if it is absent. */
+const char *s3_query(const struct s3_request *request, const char *name);
 
 typedef void s3_step_fn(void *arg);
 
@@ -114,7 +124,8 @@ struct vfs *s3_second_vfs(struct s3_request *request);
 /* Returns the store backend, for timers, clocks, fresh IDs and the protocol version. It lasts as
  * long as the server. */
 const struct store_face *s3_face(const struct s3_request *request);
-void *s3_alloc(struct s3_request *request, size_t size); /* zeroed */
+/* Returns zeroed memory that lasts as long as the request. */
+void *s3_alloc(struct s3_request *request, size_t size);
 char *s3_string(struct s3_request *request, struct slice text);
 char *s3_format(struct s3_request *request, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -127,8 +138,9 @@ bool s3_client_gone(const struct s3_request *request);
 
 enum s3_right {
     S3_READ,
-    S3_CREATE, /* a new object; of the changes, an append-only key has only this right */
-    S3_WRITE   /* any change, and deletion */
+    /* The right to create a new object: the only change that an append-only key may make. */
+    S3_CREATE,
+    S3_WRITE /* the right to make any change, including deletion */
 };
 /* Whether the identity may read or change `key` in `bucket`; a NULL key means the whole bucket.
  * Handlers need this only for keys that the URL does not name: DeleteObjects, POST forms, the key
@@ -136,12 +148,14 @@ enum s3_right {
  * identity's own directory and those above it are then refused). */
 bool s3_allows(const struct s3_request *request, enum s3_right right, const char *bucket,
                const char *key);
-/* Whether an upload that the identity may make to request->key may replace what is there. */
+/* Returns true if the request's access key, which may upload to request->key, may also replace an
+ * existing object there. */
 bool s3_may_replace(const struct s3_request *request);
 /* Returns the digits with which the IDs of the identity's multipart uploads end. */
 enum { S3_INITIATOR_DIGEST_SIZE = 8 };
 void s3_initiator_digest(const struct s3_request *request, char ret[S3_INITIATOR_DIGEST_SIZE + 1]);
-/* Whether a directory of the identity is the bucket, is inside it, or is the whole store. */
+/* Returns true if the request's access key covers some part of `bucket`: one of its directories is
+ * the bucket, is inside it, or is the whole store. */
 bool s3_sees_bucket(const struct s3_request *request, const char *bucket);
 
 /* Calls `done` if the request's access key has not been revoked, and otherwise ends the request.
@@ -164,9 +178,13 @@ enum s3_error s3_adopt_form(struct s3_request *request, const char *key,
 /* ---- the body, with S3_BODY_STREAM ---- */
 
 struct s3_piece {
-    enum s3_error error; /* bad digest, signature or framing, too large, or the client has gone */
-    struct slice data;   /* valid until the next s3_body_read() or the end of the request */
-    bool last;           /* all digests and signatures of the whole body have been verified */
+    /* S3_OK, or the failure: a bad digest, signature or framing, too large a body, or a
+     * disconnect. */
+    enum s3_error error;
+    /* Decoded body bytes, valid until the next s3_body_read() or the end of the request. */
+    struct slice data;
+    /* True for the last piece, once all digests and signatures of the body are verified. */
+    bool last;
 };
 typedef void s3_piece_fn(void *arg, const struct s3_piece *piece);
 /* Delivers the next decoded bytes: 1 MiB, which the file layer stores without a copy, or the last
@@ -174,7 +192,8 @@ typedef void s3_piece_fn(void *arg, const struct s3_piece *piece);
  * Publish nothing before `last`. "100 Continue" is sent at the first call. A request may be ended
  * without reading all of its body. */
 void s3_body_read(struct s3_request *request, s3_piece_fn *done, void *arg);
-/* Like node_compute(), for bytes of an object. The request must not end before `done`. */
+/* Calls `run`, which processes `size` bytes of an object, and then `done`. Above 32 KiB, `run` is
+ * on a worker thread (node_compute()). The request must not end before `done`. */
 void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),
                 void (*done)(void *arg), void *arg);
 
@@ -184,7 +203,7 @@ void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),
  * control characters is sent as an RFC 2047 encoded word; a name that is no token is dropped. The
  * server adds Content-Length, Date, x-amz-request-id and the CORS headers. */
 void s3_reply_header(struct s3_request *request, const char *name, const char *value);
-/* Forgets the headers added so far. */
+/* Discards the response headers added so far. */
 void s3_reply_reset(struct s3_request *request);
 
 /* Ends the request without a body. */
@@ -197,8 +216,9 @@ void s3_reply_xml(struct s3_request *request, unsigned status, struct s3_xml *xm
 /* Ends a HEAD request, or any request with status 304, announcing `size` bytes. */
 void s3_reply_head(struct s3_request *request, unsigned status, uint64_t size);
 
-/* These end the request with an error document. */
-void s3_fail(struct s3_request *request, enum s3_error error); /* with the message of errors.def */
+/* These end the request with an error document. s3_fail() uses the default message in
+ * errors.def. */
+void s3_fail(struct s3_request *request, enum s3_error error);
 void s3_fail_with(struct s3_request *request, enum s3_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Ends the request with the S3 error for a failed vfs call. Uses s3_error_from_errno(), so -ENOENT
@@ -246,7 +266,8 @@ void s3_cors_add_headers(struct s3_request *request);
 /* Returns the server's only instance of `kind`, and creates it on first use. `destroy` runs after
  * the node has stopped, so it can only free memory and call vfs_abandon(). */
 struct s3_shared_kind {
-    void *(*create)(const struct vfs_config *config); /* the configuration of s3_vfs() */
+    /* Creates the state; `config` is that of s3_vfs(). */
+    void *(*create)(const struct vfs_config *config);
     void (*destroy)(void *state);
 };
 void *s3_shared(struct s3_request *request, const struct s3_shared_kind *kind);

@@ -1,3 +1,4 @@
+/* Finds the operation, bucket and key of an S3 request, and validates them; see route.h. */
 #include "s3/route.h"
 
 #include "http/headers.h"

@@ -16,11 +16,12 @@ struct s3_route {
     unsigned flags;
     const char *parameters, *headers;
 };
-const struct s3_route *s3_route_of(enum s3_operation operation); /* not for the unknown one */
+/* Returns the operation's row of operations.def. Not for S3_OPERATION_UNKNOWN. */
+const struct s3_route *s3_route_of(enum s3_operation operation);
 enum s3_operation s3_route_named(const char *name);
 
-/* Sets the method, bucket, key, query, headers and operation of `request`, without judging them, so
- * that the signature can be checked first. `domain` is that of --s3-domain, or NULL. */
+/* Sets the method, bucket, key, query, headers and operation of `request`, without validating them,
+ * so that the signature can be checked first. `domain` is that of --s3-domain, or NULL. */
 void s3_route_find(struct s3_head *head, const char *domain, struct s3_request *request);
 /* Checks that the bucket name and key are valid and that the operation, its parameters and its
  * headers are supported. Also sets the copy source. */

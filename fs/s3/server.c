@@ -16,7 +16,8 @@ enum {
     CONNECTION_MEMORY = 128 * 1024,
     /* A body up to this size is received at once, and its connection survives a refusal. */
     SMALL_BODY_MAX = 64 * 1024,
-    /* Received after a failure, of a body without a length, before the connection is broken off. */
+    /* Most bytes of a body without a length that are received after a failure, before the
+     * connection is broken off. */
     DISCARD_MAX = 16 << 20,
     DOMAIN_MAX = 189 /* leaves room for a bucket name in a host name */
 };

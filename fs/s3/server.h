@@ -14,8 +14,8 @@ struct s3_server;
  * negative errno with a message that names the option. *ret is NULL without a server. */
 int s3_server_start(struct toystore *node, const struct options_more *options,
                     struct s3_server **ret, char *error, size_t error_size);
-/* Takes a step of an orderly stop, on the node's thread, and pauses the lifecycle rules meanwhile.
- * Returns true if no request is left. Accepts NULL. */
+/* Applies one step of a graceful shutdown to the S3 server, and pauses the lifecycle rules
+ * meanwhile. Call it on the node's thread. Returns true if no request is left. Accepts NULL. */
 bool s3_server_drain(struct s3_server *server, enum listener_step step);
 /* Frees the server, and aborts requests in progress. Call it after the node has been freed. Accepts
  * NULL. */

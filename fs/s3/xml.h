@@ -11,9 +11,10 @@ enum { S3_XML_MAX = 7 << 20, S3_XML_DEPTH_MAX = 16, S3_XML_ELEMENTS_MAX = 1 << 1
 /* ---- reading ---- */
 
 struct s3_element {
-    const char *name; /* without a namespace prefix */
+    const char *name; /* the element's name, without a namespace prefix */
     const char *type; /* the attribute xsi:type, or ""; other attributes are dropped */
-    const char *text; /* UTF-8, not trimmed; "" if the element is empty or has children */
+    /* The element's text in UTF-8, not trimmed; "" if it is empty or has children. */
+    const char *text;
     const struct s3_element *child, *next;
 };
 
@@ -23,14 +24,15 @@ struct s3_element {
 struct s3_element *s3_xml_parse(struct slice document);
 /* Returns the first child of `parent` with this name, or NULL. `parent` may be NULL. */
 const struct s3_element *s3_xml_child(const struct s3_element *parent, const char *name);
-const char *s3_xml_child_text(const struct s3_element *parent, const char *name); /* or NULL */
+/* Returns the text of the first child of `parent` with this name, or NULL. */
+const char *s3_xml_child_text(const struct s3_element *parent, const char *name);
 bool s3_xml_is_blank(struct slice text);
 
 /* ---- writing ---- */
 
 #define S3_XML_DECLARATION "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 
-/* Element names are not copied or escaped. */
+/* An XML document that is being written. Element names are not copied or escaped. */
 struct s3_xml {
     struct buf text;
     const char *open[S3_XML_DEPTH_MAX];
@@ -39,7 +41,8 @@ struct s3_xml {
 
 /* Initialises `xml` with the XML declaration and opens the root, in the S3 namespace. */
 void s3_xml_begin(struct s3_xml *xml, const char *root);
-void s3_xml_begin_plain(struct s3_xml *xml); /* with the declaration only */
+/* Initialises `xml` with only the XML declaration, and no root element. */
+void s3_xml_begin_plain(struct s3_xml *xml);
 void s3_xml_open(struct s3_xml *xml, const char *name);
 void s3_xml_open_with(struct s3_xml *xml, const char *name, const char *literal_attributes);
 void s3_xml_close(struct s3_xml *xml);

@@ -10,12 +10,12 @@
 /* The schema of one XML element. A list of them ends with an entry without a name. */
 struct shape {
     const char *name;
-    const struct shape *children; /* NULL: the element has text */
+    const struct shape *children; /* the allowed child elements; NULL: the element has text */
     bool repeats;
     /* For a feature that toystore lacks: the remedy, or "". The element is then refused, unless it
      * has one of `values`, which ask for nothing. */
     const char *missing;
-    const char *values; /* separated by spaces; NULL: any text */
+    const char *values; /* the accepted texts, separated by spaces; NULL: any text */
 };
 #define CHILDREN(...) .children = ((const struct shape[]){__VA_ARGS__, {0}})
 #define TEXT(text)    {.name = (text)}

@@ -1,5 +1,6 @@
-/* The record is a sequence of texts, each followed by a NUL: the format "1", and then for every key
- * its name, ID, secret, directory, "r" or "w", and its time of creation in decimal. */
+/* The stored record of S3 access keys is a sequence of texts, each followed by a NUL: the format
+ * "1", and then for every key its name, ID, secret, directory, "r" or "w", and its time of creation
+ * in decimal. */
 #include "s3/auth/access_keys.h"
 
 #include "rules/access_scope.h"

@@ -8,21 +8,25 @@
 
 #define S3_ACCESS_KEYS_RECORD ".toystore/config/access-keys"
 
-/* The limits of the texts keep this many keys within one value. */
+/* Most access keys in a cluster. The size limits of their texts keep this many within one stored
+ * value. */
 enum { S3_ACCESS_KEYS_MAX = 700 };
 
 struct s3_access_key {
     const char *name;
-    const char *id; /* AWS_ACCESS_KEY_ID */
+    const char *id; /* the access key ID, which clients set as AWS_ACCESS_KEY_ID */
     const char *secret;
-    const char *below; /* this and `read_only` are for s3_grant_decode() */
+    /* The directory to which the key is limited, or its encoded permissions; s3_grant_decode()
+     * reads it together with `read_only`. */
+    const char *below;
     bool read_only;
-    int64_t created_s; /* since the epoch */
+    int64_t created_s; /* creation time, in seconds since the epoch */
 };
 
 /* The zero value has no keys. Decoded keys borrow their texts from `text`. */
 struct s3_access_keys {
-    struct s3_access_key *items; /* with room for one more, once decoded */
+    /* The access keys; after decoding, the array has space for one more. */
+    struct s3_access_key *items;
     size_t count;
     char *text;
 };

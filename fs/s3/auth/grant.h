@@ -26,10 +26,12 @@ struct s3_directories {
 
 struct s3_grant {
     bool read_only;
-    bool append_only;             /* creates objects, and changes or deletes nothing */
-    bool bypass_governance;       /* may lift legal holds, and bypass GOVERNANCE retention */
-    struct s3_directories below;  /* none: the whole store */
-    struct s3_directories except; /* below these, `append_only` does not apply */
+    bool append_only; /* true if the key may create objects, but not change or delete any */
+    /* True if the key may lift legal holds, and bypass GOVERNANCE retention. */
+    bool bypass_governance;
+    /* The directories that the key may access; empty: the whole store. */
+    struct s3_directories below;
+    struct s3_directories except; /* directories below which `append_only` does not apply */
 };
 
 /* Appends a path that is not empty. Returns false if the list is full. */
@@ -40,8 +42,8 @@ bool s3_directories_add(struct s3_directories *directories, struct slice path);
 const char *s3_grant_encode(const struct s3_grant *grant, struct buf *out, bool *ret_read_only);
 /* Returns true if an S3 access key's directory field holds encoded permissions and not a path. */
 bool s3_grant_is_extended(const char *below);
-/* The inverse of s3_grant_encode(). `below` is that of a record that passes s3_access_key_check().
- */
+/* Decodes an access key's permissions from its two stored fields; the inverse of s3_grant_encode().
+ * The key must have passed s3_access_key_check(). */
 void s3_grant_decode(const char *below, bool read_only, struct s3_grant *ret);
 
 /* Returns "read-only", "append-only" or "read-write". */

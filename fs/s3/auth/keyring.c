@@ -1,3 +1,4 @@
+/* Reads and caches the S3 server's copy of the access keys; see keyring.h. */
 #include "s3/auth/keyring.h"
 
 #include "fs/core/store/keys.h"

@@ -1,8 +1,8 @@
 /* keyring: the server's copy of the access keys.
  *
  * A copy counts as of the time at which its read was started, because it then reflects every change
- * that was acknowledged before. Each user says how old a copy it accepts. Without a quorum there is
- * no newer copy, so new requests are refused, and transfers pause. */
+ * that was acknowledged before. Each caller specifies how old a copy it accepts. Without a quorum
+ * there is no newer copy, so new requests are refused, and transfers pause. */
 #ifndef TOYSTORE_FS_S3_AUTH_KEYRING_H
 #define TOYSTORE_FS_S3_AUTH_KEYRING_H
 
@@ -13,16 +13,17 @@
 struct s3_keyring {
     const struct store_face *face;
     struct s3_access_keys keys;
-    struct toystore_op version; /* of the record that `keys` came from */
-    uint64_t read_ns;           /* when that read was started; 0: there is no copy */
-    uint64_t reading_ns;        /* likewise for the read in progress; 0: there is none */
+    struct toystore_op version; /* version of the stored record from which `keys` was read */
+    uint64_t read_ns;    /* start time of the read that returned `keys`; 0: there is no copy yet */
+    uint64_t reading_ns; /* start time of the read in progress; 0: there is none */
     struct list waiters;
 };
 
 struct s3_keyring_waiter {
     struct list link;
     uint64_t since_ns;
-    /* `problem` is NULL if the copy is now from `since_ns` or later. */
+    /* Called when the wait ends. `problem` is NULL if the access keys were read at `since_ns` or
+     * later, and otherwise describes the failure. */
     void (*done)(struct s3_keyring_waiter *waiter, const char *problem);
 };
 

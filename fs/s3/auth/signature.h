@@ -15,10 +15,10 @@ struct s3_claim {
     enum s3_scheme scheme;
     const char *key_id;
     const char *signature;
-    const char *time;           /* SigV4: 20260102T030405Z; SigV2: the value of Expires */
-    const char *scope;          /* SigV4: 20260102/REGION/s3/aws4_request */
-    const char *signed_headers; /* SigV4, separated by ";" */
-    const char *policy;         /* of a form: the signed text */
+    const char *time;  /* the request time for SigV4 (20260102T030405Z), or Expires for SigV2 */
+    const char *scope; /* SigV4's credential scope: 20260102/REGION/s3/aws4_request */
+    const char *signed_headers; /* names of the headers that SigV4 signs, separated by ";" */
+    const char *policy;         /* the policy of a POST form, which is the signed text */
 };
 
 /* Verifies the chain of signatures in a streamed body. `scope` is NULL without SigV4. */

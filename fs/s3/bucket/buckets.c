@@ -23,7 +23,7 @@ void s3_get_bucket_location(struct s3_request *request)
 
 struct creation {
     struct s3_request *request;
-    const char *acl; /* or NULL */
+    const char *acl; /* the request's x-amz-acl header, or NULL */
     bool tried;
 };
 

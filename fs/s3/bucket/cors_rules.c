@@ -1,3 +1,4 @@
+/* Validates, writes and matches a bucket's CORS rules; see cors_rules.h. */
 #include "s3/bucket/cors_rules.h"
 
 #include "http/headers.h"

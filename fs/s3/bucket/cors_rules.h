@@ -15,8 +15,8 @@ enum s3_error s3_cors_check(const struct s3_element *document, const char **ret_
 void s3_cors_write(const struct s3_element *document, struct s3_xml *xml);
 
 struct s3_cors_match {
-    const struct s3_element *rule; /* the first that allows the request, or NULL */
-    bool any_origin;               /* it does so with the origin "*" */
+    const struct s3_element *rule; /* the first CORS rule that allows the request, or NULL */
+    bool any_origin;               /* true if `rule` allows the request through the origin "*" */
 };
 /* Finds the first CORS rule that allows this origin, method and list of headers. `headers` is the
  * value of Access-Control-Request-Headers, or "". */

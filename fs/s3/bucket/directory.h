@@ -11,21 +11,25 @@
 #include "s3/request.h"
 
 enum s3_directory_kind {
-    S3_DIRECTORY_OBJECTS, /* a subdirectory appears as its name followed by "/" */
-    S3_DIRECTORY_LISTS,   /* like OBJECTS, in the tree of version lists; names are decoded */
-    S3_DIRECTORY_BUCKETS  /* the root: only directories, without "/" */
+    /* A directory of objects; a subdirectory is listed as its name followed by "/". */
+    S3_DIRECTORY_OBJECTS,
+    /* A directory in the hidden tree of object version lists; its names are decoded, and listed
+     * like objects. */
+    S3_DIRECTORY_LISTS,
+    S3_DIRECTORY_BUCKETS /* the store's root; only directories are listed, without "/" */
 };
 
-/* The last batch that directory_index.c has read. */
+/* The latest batch of names read from the storage nodes' sorted name index. */
 struct s3_index_batch {
-    bool is_unavailable; /* the index cannot answer */
+    bool is_unavailable; /* true if the sorted name index cannot answer */
     bool is_last;
     struct arena arena;
-    const char **texts; /* sorted */
+    const char **texts; /* the batch's names, sorted */
     size_t count, passed;
-    struct slice end; /* the position at which the next batch begins, at the earliest */
+    struct slice end; /* the earliest index position at which the next batch begins */
     size_t taken;     /* how many of `texts` were returned */
-    size_t unlisted;  /* entries of all batches that are no keys, such as symbolic links */
+    /* Number of entries, in all batches, that are not S3 keys, such as symbolic links. */
+    size_t unlisted;
     const char *last_taken;
 };
 
@@ -33,12 +37,14 @@ struct s3_index_batch {
 struct s3_directory {
     struct s3_request *request;
     enum s3_directory_kind kind;
-    struct vfs_node *node; /* NULL: the root */
-    const char *start;     /* only names that begin with this */
-    struct slice listing;  /* identifies the listing, if its pages have a token; else empty */
+    struct vfs_node *node; /* the directory to list; NULL: the store's root */
+    const char *start;     /* only names with this prefix are listed */
+    /* ID that the pages of one listing share through their continuation token; empty without
+     * one. */
+    struct slice listing;
 
     struct s3_index_batch index;
-    struct s3_sorted *names; /* of directory_scan.c; NULL: not loaded */
+    struct s3_sorted *names; /* the names from a full scan of the directory; NULL: not loaded */
     bool is_large;
 };
 

@@ -2,9 +2,9 @@
  *
  * A small directory is read for each page. The names of a large one stay in the node's pool
  * (sorted.h). The listing that has left them there takes them back as they are. Any other page
- * first looks up the names that the storage nodes have logged as changed since (PROTOCOL 13), and
- * reads the directory again if the logs do not reach back that far. A load takes one of three
- * paths:
+ * first looks up the names that the storage nodes have logged as changed since
+ * (protocol/change-notification.md#logs-of-changed-names), and reads the directory again if the
+ * logs do not reach back that far. A load takes one of three paths:
  *
  *   - names in the pool: read the logs from their position, and look up each changed name;
  *   - a small directory: list it;
@@ -27,14 +27,14 @@ enum { LOOKUPS_MAX = 32 };
 struct change {
     struct load *load;
     const char *name;
-    mode_t mode; /* 0: it does not exist */
+    mode_t mode; /* the changed entry's mode; 0: it does not exist */
 };
 
 struct load {
     struct s3_directory *directory;
     struct arena arena;
     const char *after;
-    struct slice position; /* in the logs; empty: unknown */
+    struct slice position; /* position in the logs of changed names; empty: unknown */
     struct change *changes;
     size_t count, started, running;
     bool lookup_failed;

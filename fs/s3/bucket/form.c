@@ -18,19 +18,21 @@
 struct post {
     struct s3_request *request;
     struct s3_form form;
-    const char *location;                           /* the bucket's URL, ending with "/" */
-    struct s3_field fields[S3_FORM_FIELDS_MAX + 1]; /* expanded, and with "bucket" */
+    const char *location; /* the bucket's URL, ending with "/" */
+    /* The form's fields with ${filename} expanded, and "bucket". */
+    struct s3_field fields[S3_FORM_FIELDS_MAX + 1];
     size_t count;
 
     struct s3_metadata *metadata;
     struct s3_writer *writer; /* NULL until the form has been admitted */
     uint64_t size, size_min, size_max;
-    struct s3_hasher hashers[S3_CHECKSUM_KINDS];    /* MD5, and each checksum that the form has */
-    struct s3_checksum expected[S3_CHECKSUM_KINDS]; /* or kind NONE */
+    struct s3_hasher hashers[S3_CHECKSUM_KINDS]; /* MD5, and each checksum that the form has */
+    /* The checksums that the form states; kind NONE where it has none. */
+    struct s3_checksum expected[S3_CHECKSUM_KINDS];
 
-    struct s3_piece piece; /* the current one; its `error` becomes the parser's */
-    struct slice parsed;   /* the file's bytes in it */
-    struct blob *copy;     /* of those, which the file layer can keep */
+    struct s3_piece piece; /* the current piece of the body; its `error` becomes the parser's */
+    struct slice parsed;   /* the uploaded file's bytes in `piece` */
+    struct blob *copy;     /* a copy of `parsed`, which the file layer can keep */
 };
 
 static void post_on_piece(void *arg, const struct s3_piece *piece);

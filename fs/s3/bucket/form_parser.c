@@ -1,3 +1,4 @@
+/* Parses the multipart/form-data body of a POST upload as it arrives; see form_parser.h. */
 #include "s3/bucket/form_parser.h"
 
 #include "base/utf8.h"

@@ -10,7 +10,7 @@
 
 enum {
     S3_FORM_FIELDS_MAX = 128,
-    S3_FORM_OVERHEAD_MAX = 64 * 1024 /* bytes of the body that are not the file */
+    S3_FORM_OVERHEAD_MAX = 64 * 1024 /* most bytes of the body outside the uploaded file */
 };
 
 enum s3_form_state { S3_FORM_PREAMBLE, S3_FORM_PARTS, S3_FORM_FILE, S3_FORM_EPILOGUE };
@@ -19,13 +19,16 @@ struct s3_form {
     /* Names are lowercase and unique. In values, ${filename} has not been replaced. */
     struct s3_field fields[S3_FORM_FIELDS_MAX];
     size_t count;
-    const char *filename; /* without directories; set, perhaps to "", once `fields` is complete */
-    const char *why;      /* after an error: a static sentence */
+    /* The uploaded file's name without directories; set, perhaps to "", once `fields` is
+     * complete. */
+    const char *filename;
+    const char *why; /* a static error message, set after an error */
 
     enum s3_form_state state;
     struct multipart multipart;
     struct buf input;
-    size_t taken, overhead; /* bytes: of `input`, and of the body outside the file */
+    /* Bytes of `input` that are consumed, and bytes of the body so far outside the file. */
+    size_t taken, overhead;
     struct arena arena;
 };
 

@@ -1,3 +1,4 @@
+/* Checks the fields of a POST upload against its signed policy; see form_policy.h. */
 #include "s3/bucket/form_policy.h"
 
 #include "http/headers.h"
@@ -10,7 +11,7 @@
 struct check {
     const struct s3_field *fields;
     size_t count;
-    bool *mentioned; /* for each field */
+    bool *mentioned; /* for each form field: true if a condition names it */
     struct s3_form_verdict verdict;
 };
 

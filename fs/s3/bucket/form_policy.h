@@ -9,7 +9,7 @@
 struct s3_form_verdict {
     enum s3_error error; /* S3_OK, S3_INVALID_POLICY_DOCUMENT or S3_ACCESS_DENIED */
     char why[160];
-    uint64_t size_min, size_max; /* of the file */
+    uint64_t size_min, size_max; /* the range of file sizes, in bytes, that the policy allows */
 };
 
 /* Checks a form's fields against its policy's conditions and expiration, and returns the verdict

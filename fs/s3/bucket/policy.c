@@ -1,4 +1,5 @@
-/* One pass both checks a policy and evaluates it, so nothing is accepted that is not enforced. */
+/* Bucket policies (policy.h). One pass both checks a policy and evaluates it, so nothing is
+ * accepted that is not enforced. */
 #include "s3/bucket/policy.h"
 
 #include <jansson.h>

@@ -1,6 +1,6 @@
-/* Bucket policies. The one supported shape lets everybody read, and perhaps list, below a prefix:
- * statements with Effect "Allow", Principal "*", the actions below, and resources that are a key or
- * end with "*". s3:ListBucket may have a condition on s3:prefix. */
+/* Bucket policies. The one supported shape lets anonymous clients read, and perhaps list, below a
+ * prefix: statements with Effect "Allow", Principal "*", the actions below, and resources that are
+ * a key or end with "*". s3:ListBucket may have a condition on s3:prefix. */
 #ifndef TOYSTORE_FS_S3_BUCKET_POLICY_H
 #define TOYSTORE_FS_S3_BUCKET_POLICY_H
 

@@ -1,3 +1,4 @@
+/* Reads and stores a bucket's settings in its extended attributes; see settings.h. */
 #include "s3/bucket/settings.h"
 
 struct slice s3_setting(const struct s3_request *request, const char *name)

@@ -1,3 +1,4 @@
+/* Sorted lists of directory names, in a pool with bounded memory; see sorted.h. */
 #include "s3/bucket/sorted.h"
 
 #include "base/arena.h"
@@ -15,7 +16,7 @@ enum {
 struct s3_name_pool {
     struct store_face face;
     struct list all;
-    struct list kept; /* the oldest first */
+    struct list kept; /* the cached name lists, oldest first */
     size_t kept_count, bytes, bytes_max;
     uint64_t timer;
 };

@@ -12,7 +12,7 @@
 #include "base/base.h"
 
 enum {
-    S3_SORTED_COUNT_MAX = 250000, /* for each directory */
+    S3_SORTED_COUNT_MAX = 250000, /* most names kept for one directory */
     S3_SORTED_BYTES_MAX = 64 << 20,
     S3_SORTED_KEEP_MS = 60000
 };
@@ -36,16 +36,17 @@ void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count);
 void s3_sorted_remove(struct s3_sorted *names, const char **batch, size_t count);
 /* Drops the names that are not greater than `after`. */
 void s3_sorted_advance(struct s3_sorted *names, const char *after);
-/* A list carries its position in the logs of changed names (directory.h), which is empty at first.
- * The slice is valid until the position is set again. */
+/* These set and return the list's position in the storage nodes' logs of changed names
+ * (directory.h), which is empty at first. The slice is valid until the position is set again. */
 void s3_sorted_set_position(struct s3_sorted *names, struct slice position);
 struct slice s3_sorted_position(const struct s3_sorted *names);
-void s3_sorted_free(struct s3_sorted *names); /* accepts NULL */
+/* Frees a sorted list of names. Accepts NULL. */
+void s3_sorted_free(struct s3_sorted *names);
 
 enum s3_sorted_next {
     S3_SORTED_FOUND,
     S3_SORTED_END,
-    S3_SORTED_UNKNOWN /* read the directory again */
+    S3_SORTED_UNKNOWN /* the next name is not in memory; read the directory again */
 };
 /* Finds the smallest name that is greater than `after`. The whole directory must have been added.
  * `*ret_name` is valid until names are added anywhere in the pool. */

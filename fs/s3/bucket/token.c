@@ -1,4 +1,5 @@
-/* The text is a format letter and hexadecimal digits, which no client has to escape. */
+/* Formats and parses continuation tokens (token.h). The text is a format letter and hexadecimal
+ * digits, which no client has to escape. */
 #include "s3/bucket/token.h"
 
 #include "base/utf8.h"

@@ -9,7 +9,7 @@ enum { S3_TOKEN_ID_SIZE = 8, S3_TOKEN_TEXT_SIZE = 2 + 2 * (S3_TOKEN_ID_SIZE + S3
 
 struct s3_token {
     uint8_t listing[S3_TOKEN_ID_SIZE];
-    char key[S3_KEY_MAX + 1]; /* UTF-8, not empty */
+    char key[S3_KEY_MAX + 1]; /* the last object key of the previous page; UTF-8, not empty */
 };
 
 void s3_token_format(const struct s3_token *token, char ret[S3_TOKEN_TEXT_SIZE]);

@@ -1,7 +1,7 @@
-/* The walk's whole position is `after`: every key up to it has been dealt with. A text followed by
- * BEYOND, a byte that UTF-8 lacks, stands behind all keys that start with that text. `levels` has
- * the directories that lead to `after`. Each step enters a directory, reads one, leaves one, or
- * takes one name; lookups of files run alongside. */
+/* Finds the keys of one page of a listing (walk.h). The walk's whole position is `after`: every key
+ * up to it has been dealt with. A text followed by BEYOND, a byte that UTF-8 lacks, stands behind
+ * all keys that start with that text. `levels` has the directories that lead to `after`. Each step
+ * enters a directory, reads one, leaves one, or takes one name; lookups of files run alongside. */
 #include "s3/bucket/walk.h"
 
 #include "s3/bucket/directory.h"
@@ -23,9 +23,9 @@ enum {
 
 struct level {
     struct level *parent;
-    struct vfs_node *node;  /* with versions, NULL if only `lists` exists */
+    struct vfs_node *node;  /* the directory; with versions, NULL if only `lists` exists */
     struct vfs_node *lists; /* the directory with this key in the tree of version lists, or NULL */
-    size_t key_size;        /* the directory's key is the start of `after` */
+    size_t key_size;        /* length of the directory's key, which is a prefix of `after` */
     struct s3_directory sources[2]; /* the names of `node` and of `lists`, if they exist */
     size_t source_count;
 };
@@ -47,13 +47,15 @@ struct walk {
     enum walk_state state;
     char after[POSITION_SIZE];
     struct level *level;
-    size_t entering_size; /* of the key of the directory that is being looked up */
-    bool entering_listed; /* that key is behind the marker */
-    struct vfs_node *tree, *entering_lists; /* of version lists; references, or NULL */
+    size_t entering_size; /* length of the key of the directory that is being looked up */
+    bool entering_listed; /* true if the key of that directory sorts after the marker */
+    /* References to the tree of version lists, and to its directory being entered; or NULL. */
+    struct vfs_node *tree, *entering_lists;
 
-    struct list items; /* in order; one more than the limit shows that the page is truncated */
+    /* The page's items in order; one more than the limit shows that the page is truncated. */
+    struct list items;
     size_t count, lookups;
-    size_t older; /* versions of these items, beyond the first of each */
+    size_t older; /* number of versions in `items` beyond the first of each item */
     enum s3_error error;
     const char *why;
 };

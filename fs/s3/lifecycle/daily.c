@@ -25,11 +25,11 @@ struct s3_lifecycle {
     struct store_face face;
     struct vfs *vfs;
     uint64_t id;
-    uint64_t timer; /* 0 while a request is in progress */
+    uint64_t timer; /* the timer of the next step; 0 while a request is in progress */
     enum { IDLE, REAPING, REPORTING } state;
     struct daily_time time;
-    bool has_claimed;           /* in the last edit */
-    struct daily_record record; /* as last read; the reaper adds to its totals */
+    bool has_claimed;           /* true if the last edit of the record claimed the day's run */
+    struct daily_record record; /* the run's record as last read; the reaper adds to its totals */
     struct reaper reaper;
     char name[ADMIN_WORD_MAX + 1];
 };

@@ -11,13 +11,13 @@
 
 /* The counters of a run. Their order is stored, so never renumber them. */
 enum lifecycle_total {
-    /* Of all attempts of the day. */
+    /* These counters add up all attempts of the day. */
     TOTAL_OBJECTS,
     TOTAL_VERSIONS,
     TOTAL_MARKERS,
     TOTAL_UPLOADS,
     TOTAL_INTERRUPTIONS,
-    /* Of the last attempt. */
+    /* These counters cover only the last attempt. */
     TOTAL_BUCKETS,
     TOTAL_LOCKED,
     TOTAL_FAILURES,
@@ -27,11 +27,11 @@ enum lifecycle_total {
 enum daily_state { DAILY_DONE, DAILY_RUNNING, DAILY_FAILED };
 
 struct daily_record {
-    uint64_t day; /* since the epoch */
+    uint64_t day; /* the day of the run, in days since the epoch */
     enum daily_state state;
     uint64_t owner;    /* the random ID of the server that made the last attempt */
-    uint64_t until_s;  /* no other attempt begins before this time */
-    uint64_t attempts; /* on this day */
+    uint64_t until_s;  /* no other attempt begins before this time, in seconds since the epoch */
+    uint64_t attempts; /* number of attempts at the run on this day */
     uint64_t totals[TOTAL_COUNT];
 };
 
@@ -40,8 +40,9 @@ void daily_record_decode(struct slice value, struct daily_record *ret);
 void daily_record_encode(const struct daily_record *record, struct buf *out);
 
 struct daily_time {
-    uint64_t now_s;  /* the lower bound of the trusted time */
-    uint64_t most_s; /* the upper bound; a record from beyond it was made with a wrong clock */
+    uint64_t now_s; /* lower bound of the cluster's trusted clock, in seconds since the epoch */
+    /* Upper bound of the trusted clock; a record dated later was made with a wrong clock. */
+    uint64_t most_s;
     uint64_t day_s;
 };
 /* Claims the daily run of S3 lifecycle rules for the server `owner`. False if no run is due. */

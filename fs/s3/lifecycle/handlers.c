@@ -12,7 +12,7 @@ enum { CACHED_MAX = 16 };
 
 struct cache {
     struct {
-        struct blob *text; /* NULL: the slot is free */
+        struct blob *text; /* the XML text of the cached rules; NULL: the slot is free */
         struct lifecycle rules;
     } slots[CACHED_MAX];
     size_t next;
@@ -146,7 +146,7 @@ void s3_get_bucket_lifecycle(struct s3_request *request)
 
 struct replacement {
     struct s3_request *request;
-    struct slice rules; /* empty: none */
+    struct slice rules; /* the bucket's new lifecycle rules; empty: none */
 };
 
 static int replace_edit(void *arg, struct bucket_settings *settings)

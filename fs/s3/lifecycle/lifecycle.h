@@ -1,4 +1,5 @@
-/* lifecycle: the response headers and the daily run of lifecycle rules (PROTOCOL 24). */
+/* lifecycle: the response headers and the daily run of lifecycle rules
+ * (protocol/buckets.md#lifecycle-runs). */
 #ifndef TOYSTORE_FS_S3_LIFECYCLE_LIFECYCLE_H
 #define TOYSTORE_FS_S3_LIFECYCLE_LIFECYCLE_H
 
@@ -24,6 +25,7 @@ void s3_lifecycle_reply_upload(struct s3_request *request, int64_t initiated_s);
 struct s3_lifecycle *s3_lifecycle_start(struct toystore *node, const struct vfs_config *config);
 /* Pauses or resumes the daily run. A paused run begins no further deletion. Accepts NULL. */
 void s3_lifecycle_pause(struct s3_lifecycle *daily, bool is_paused);
-void s3_lifecycle_free(struct s3_lifecycle *daily); /* after the node has stopped; accepts NULL */
+/* Frees the state of the daily run, after the node has stopped. Accepts NULL. */
+void s3_lifecycle_free(struct s3_lifecycle *daily);
 
 #endif

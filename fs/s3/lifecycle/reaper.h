@@ -28,33 +28,38 @@ typedef void reaper_step_fn(struct reaper *reaper);
 
 /* The top directory of the store, whose entries are the buckets. */
 struct reaper_top {
-    struct buf names; /* the candidates of the current page, each with a NUL */
-    size_t at;        /* in `names` */
-    uint64_t next;    /* cookie of the next page */
-    bool is_listed;   /* there is no next page */
+    /* Possible bucket names from the current page of the listing, each ending with a NUL. */
+    struct buf names;
+    size_t at;      /* offset of the next name in `names` */
+    uint64_t next;  /* cookie of the listing's next page */
+    bool is_listed; /* true if the listing has no further page */
 };
 
 /* A version of reaper->key, to be checked against the rules. */
 struct reaper_version {
-    size_t position;   /* in its history */
-    size_t newer;      /* how many newer versions are noncurrent and have data */
-    struct slice tags; /* in a batch; empty if they do not matter */
+    size_t position; /* index of the version in the object's history; 0 is the current version */
+    size_t newer;    /* how many newer versions are noncurrent and have data */
+    /* The version's tags, set once it is in a batch; empty if they do not matter. */
+    struct slice tags;
 };
 
 /* Expired versions of reaper->key, which one versions_change() deletes. */
 struct reaper_batch {
     struct reaper_version *versions;
-    struct pruned_version *pruned; /* in the same order */
+    /* The identity of each entry of `versions`, for versions_change(). */
+    struct pruned_version *pruned;
     size_t count, size;
     struct arena tags;
-    bool is_postponed; /* the newest noncurrent version stays only because of `replaced_ns` */
+    /* True if the newest noncurrent version stays only because it may have been replaced as late as
+     * the history's `replaced_ns`. */
+    bool is_postponed;
 };
 
 struct reaper {
     struct vfs *vfs;
     const struct store_face *face;
-    uint64_t *totals;                  /* by enum lifecycle_total */
-    char failure[REAPER_FAILURE_SIZE]; /* the first one */
+    uint64_t *totals;                  /* the run's counters, indexed by enum lifecycle_total */
+    char failure[REAPER_FAILURE_SIZE]; /* description of the run's first failure */
     void (*done)(void *arg);
     void *arg;
     struct reaper_top top;
@@ -63,7 +68,8 @@ struct reaper {
     const char *name;
     struct vfs_node *bucket;
     uint64_t inode_number;
-    struct blob *document; /* of `rules`; NULL until the settings have been read */
+    /* The XML text from which `rules` was parsed; NULL until the bucket's settings are read. */
+    struct blob *document;
     struct lifecycle rules;
     enum bucket_versioning versioning;
     struct trusted_time time;
@@ -73,12 +79,15 @@ struct reaper {
 
     char *key; /* the object key that is being checked against the rules */
     struct walker *walker;
-    reaper_step_fn *after_walker;         /* runs when the walker's next call has ended; or NULL */
-    unsigned depth;                       /* of `key` in the walk */
-    bool has_deleted[S3_KEY_MAX / 2 + 2]; /* in each directory above `key`, by depth */
+    /* The step to run when the tree walker's next call has ended; NULL: none. */
+    reaper_step_fn *after_walker;
+    unsigned depth; /* directory depth of `key` in the walk */
+    /* For each directory above `key`, by depth: true if an entry was deleted in it. */
+    bool has_deleted[S3_KEY_MAX / 2 + 2];
     struct versions_cursor *cursor;
     struct version_history history;
-    struct reaper_version judged; /* the newer versions are still to be judged */
+    /* The version being checked against the rules; newer ones are checked after it. */
+    struct reaper_version judged;
     struct reaper_batch batch;
     struct s3_scan *uploads;
     char upload_prefix[UPLOAD_PREFIX_SIZE];
@@ -90,7 +99,8 @@ void reaper_start(struct reaper *reaper, struct vfs *vfs, const struct store_fac
                   uint64_t *totals, void (*done)(void *arg), void *arg);
 /* Pauses the reaper before its next deletion, or resumes it. */
 void reaper_pause(struct reaper *reaper, bool is_paused);
-void reaper_abandon(struct reaper *reaper); /* after the node has stopped */
+/* Frees the state of an unfinished pass. Call it after the node has stopped. */
+void reaper_abandon(struct reaper *reaper);
 
 /* ---- for the steps ---- */
 

@@ -300,8 +300,8 @@ static void key_on_file(void *arg, const struct vfs_result *found)
         return;
     }
     int64_t written_s = lifecycle_written_s(&found->attr);
-    bool is_past = written_s < reaper->time.latest_ns / NS_PER_SECOND;
-    reaper->history.versions[0].created_ns = !is_past        ? reaper->time.latest_ns
+    bool is_earlier = written_s < reaper->time.latest_ns / NS_PER_SECOND;
+    reaper->history.versions[0].created_ns = !is_earlier     ? reaper->time.latest_ns
                                              : written_s > 0 ? written_s * NS_PER_SECOND
                                                              : 0;
     next_version(reaper);

@@ -16,25 +16,29 @@ enum { LIFECYCLE_RULES_MAX = 1000, LIFECYCLE_DAY_S = 86400 };
 #define LIFECYCLE_SHOWN_MAX_S INT64_C(253402214400) /* the last day of the year 9999 */
 
 struct lifecycle_rule {
-    const char *id; /* NULL: none was given */
+    const char *id; /* the rule's ID; NULL: none was given */
     bool enabled;
 
     const char *prefix;
-    struct slice tags;              /* in their stored form (object/tags.h); all must match */
-    uint64_t size_least, size_most; /* inclusive */
+    struct slice tags; /* tags that an object must all have, in their stored form (object/tags.h) */
+    /* Inclusive range of object sizes, in bytes, to which the rule applies. */
+    uint64_t size_least, size_most;
 
-    uint32_t days;            /* of a current object; 0: see `date_s` */
-    int64_t date_s;           /* or LIFECYCLE_NEVER */
-    bool drops_lone_markers;  /* ExpiredObjectDeleteMarker */
-    uint32_t noncurrent_days; /* both 0: noncurrent versions stay */
+    uint32_t days;  /* age in days at which a current object expires; 0: only `date_s` applies */
+    int64_t date_s; /* date at which current objects expire, in Unix seconds; or LIFECYCLE_NEVER */
+    /* True to delete a delete marker that is its key's only version (ExpiredObjectDeleteMarker). */
+    bool drops_lone_markers;
+    /* Days after which a noncurrent version expires; if this and `noncurrent_kept` are 0, none
+     * does. */
+    uint32_t noncurrent_days;
     uint32_t noncurrent_kept;
-    uint32_t upload_days; /* 0: unfinished uploads stay */
+    uint32_t upload_days; /* days after which an unfinished multipart upload is aborted; 0: never */
 };
 
 struct lifecycle {
     struct lifecycle_rule *rules;
     size_t count;
-    struct s3_element *document; /* the rules borrow their texts from it */
+    struct s3_element *document; /* the parsed XML, from which the rules borrow their texts */
     struct arena arena;
 };
 
@@ -48,7 +52,7 @@ void lifecycle_write(const struct lifecycle *lifecycle, bool paused, struct s3_x
 
 enum lifecycle_kind {
     LIFECYCLE_CURRENT,
-    LIFECYCLE_NONCURRENT,  /* a version or a delete marker */
+    LIFECYCLE_NONCURRENT,  /* a noncurrent version or delete marker */
     LIFECYCLE_LONE_MARKER, /* a delete marker that is its key's only version */
     LIFECYCLE_UPLOAD
 };
@@ -57,9 +61,11 @@ struct lifecycle_subject {
     enum lifecycle_kind kind;
     const char *key;
     uint64_t size;
-    const struct slice *tags; /* as stored. NULL: not read yet, and assumed to match */
-    int64_t since_s;          /* when it was written or begun; if noncurrent, when it became so */
-    size_t newer_noncurrent;  /* of a noncurrent version: how many others are newer */
+    /* The object's stored tags; NULL: not read yet, and assumed to match. */
+    const struct slice *tags;
+    /* When the object was written, the upload began, or the version became noncurrent. */
+    int64_t since_s;
+    size_t newer_noncurrent; /* for a noncurrent version, the number of newer noncurrent versions */
 };
 
 /* Returns the time from which a file's age counts. A program can set any mtime, so that alone would
@@ -67,8 +73,8 @@ struct lifecycle_subject {
 int64_t lifecycle_written_s(const struct stat *attr);
 
 struct lifecycle_expiry {
-    int64_t at_s;                      /* or LIFECYCLE_NEVER */
-    const struct lifecycle_rule *rule; /* or NULL */
+    int64_t at_s;                      /* time of the expiry, in Unix seconds; or LIFECYCLE_NEVER */
+    const struct lifecycle_rule *rule; /* the rule that causes the expiry; NULL: none */
 };
 
 /* Returns the earliest expiry by any enabled rule. As in Amazon S3, a number of days ends at the

@@ -16,7 +16,7 @@ enum { ID_SIZE_MAX = 255, GENERATED_ID_SIZE = 32 };
 struct parser {
     struct lifecycle *lifecycle;
     struct lifecycle_rule *rule;
-    struct buf tags; /* of the rule, like the header x-amz-tagging */
+    struct buf tags; /* the current rule's tags, encoded like the header x-amz-tagging */
     bool limits_size;
     enum s3_error error;
     const char *why;

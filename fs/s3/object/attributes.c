@@ -17,7 +17,7 @@ static const char *const attribute_names[ATTRIBUTE_COUNT] = {[ETAG] = "ETag",
 struct inquiry {
     struct s3_request *request;
     bool wanted[ATTRIBUTE_COUNT];
-    unsigned marker, most; /* of the parts */
+    unsigned marker, most; /* x-amz-part-number-marker and x-amz-max-parts */
 };
 
 static void write_parts(const struct inquiry *inquiry, const struct vfs_result *found,

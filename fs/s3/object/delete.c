@@ -13,16 +13,16 @@ enum { KEYS_MAX = 1000, RUNNING_MAX = 16 };
 
 struct deletion {
     struct batch *batch;
-    const char *given, *key; /* as in the request; without leading slashes */
-    const char *version;     /* or NULL */
+    const char *given, *key; /* the object key as in the request, and without leading slashes */
+    const char *version;     /* ID of the version to delete, or NULL */
     const char *match;       /* the conditions; NULL: none */
     const char *size, *time;
     struct s3_version_delete versioned;
     bool is_running;
-    bool has_passed_lock; /* of a directory object */
+    bool has_passed_lock; /* true once the object lock of a directory object has been dealt with */
     unsigned tries;
     enum s3_error error;
-    const char *why; /* NULL: the message of `error` */
+    const char *why; /* the error message; NULL: the default message of `error` */
 };
 
 enum phase { PHASE_REMOVE, PHASE_PRUNE };
@@ -33,7 +33,7 @@ struct batch {
     size_t count, started, running;
     enum phase phase;
     const char *pruned;            /* the directory of the latest pruning */
-    const struct deletion *outage; /* one that found no quorum; the rest is not tried */
+    const struct deletion *outage; /* a deletion that found no quorum; the rest is not tried */
     bool quiet;
 };
 

@@ -27,18 +27,20 @@ static bool is_idle_at(int64_t now_ns, const struct vfs_result *upload)
 
 struct s3_scan {
     struct vfs *vfs;
-    struct vfs_node *directory; /* the one being read */
-    struct vfs_node **waiting;  /* references to those that come after it */
+    struct vfs_node *directory; /* the upload directory being read */
+    struct vfs_node **waiting;  /* references to the directories to read after `directory` */
     size_t waiting_count;
-    struct buf hidden; /* names of hidden directories that come after these, each with a NUL */
+    /* Names of the hidden directories to read after `waiting`, each with a NUL. */
+    struct buf hidden;
     size_t hidden_at;
     const char *prefix;
-    struct buf ids;  /* of the current page, each with a NUL */
-    size_t at;       /* in `ids` */
-    uint64_t next;   /* cookie of the next page; 0: none */
-    bool knows_time; /* read only once an upload looks idle */
+    struct buf ids; /* upload IDs of the current page, each with a NUL */
+    size_t at;      /* offset of the next ID in `ids` */
+    uint64_t next;  /* cookie of the next page; 0: none */
+    /* True once the time has been read, which happens only if an upload seems idle. */
+    bool knows_time;
     int64_t now_ns;
-    uint64_t *removed; /* or NULL */
+    uint64_t *removed; /* counter of removed uploads, or NULL */
     s3_scan_fn *visit;
     vfs_done_fn *done;
     void *arg;
@@ -248,14 +250,15 @@ struct s3_scan *s3_scan_bucket_uploads(struct vfs *vfs, struct vfs_node *bucket,
 /* ---- the periodic scan ---- */
 
 struct suspects {
-    uint64_t versions[SUSPECTS_MAX]; /* hashes */
+    /* Hashes of the versions of the uploads that were found idle. */
+    uint64_t versions[SUSPECTS_MAX];
     size_t count;
 };
 
 struct expiry {
     struct store_face face;
     struct vfs *vfs;
-    struct s3_scan *scan; /* NULL between scans */
+    struct s3_scan *scan; /* the scan in progress; NULL between scans */
     struct suspects previous, current;
 };
 

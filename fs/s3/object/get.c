@@ -1,6 +1,6 @@
 /* GetObject and HeadObject. The headers and all data come from one version of the file. The open
- * file keeps that data (PROTOCOL 28). If it is freed nevertheless, the connection is broken off
- * (reopen.h). */
+ * file keeps that data (protocol/open-files.md#what-a-mount-may-assume). If it is freed
+ * nevertheless, the connection is broken off (reopen.h). */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
@@ -14,9 +14,9 @@ struct download {
     struct s3_request *request;
     struct vfs_file *file;
     struct s3_reopen *reopen;
-    unsigned part;          /* 0: none was asked for */
-    struct vfs_range range; /* what is still to be sent */
-    struct blob *piece;     /* that is being sent */
+    unsigned part;          /* the requested part number; 0: none was asked for */
+    struct vfs_range range; /* the byte range that is still to be sent */
+    struct blob *piece;     /* the piece of the object that is being sent */
 };
 
 /* ---- the body ---- */

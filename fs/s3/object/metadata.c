@@ -15,9 +15,9 @@
 #define TYPE_XATTR  S3_XATTR_PREFIX "content-type"
 
 enum {
-    USER_SIZE_MAX = 2048,   /* of all x-amz-meta-* names and values, as in Amazon S3 */
+    USER_SIZE_MAX = 2048,   /* bytes of all x-amz-meta-* names and values, as in Amazon S3 */
     USER_COUNT_MAX = 80,    /* common clients accept 100 headers in a response */
-    HEADER_SIZE_MAX = 2048, /* of the value of a content header */
+    HEADER_SIZE_MAX = 2048, /* bytes in the value of a content header */
     NAME_SIZE = XATTR_NAME_SIZE_MAX + 1
 };
 

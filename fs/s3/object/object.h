@@ -15,8 +15,8 @@
 #define S3_XATTR_IMPLICIT VERSIONS_IMPLICIT
 #define S3_XATTR_META     S3_XATTR_PREFIX "meta."
 #define S3_XATTR_TAGS     S3_XATTR_PREFIX "tags"
-#define S3_XATTR_PARTS    S3_XATTR_PREFIX "parts"  /* see s3_part_sizes_encode() */
-#define S3_XATTR_UPLOAD   S3_XATTR_PREFIX "upload" /* the ID of the upload that made it */
+#define S3_XATTR_PARTS    S3_XATTR_PREFIX "parts"  /* the sizes of a multipart object's parts */
+#define S3_XATTR_UPLOAD   S3_XATTR_PREFIX "upload" /* ID of the upload that made the object */
 
 enum { S3_ETAG_SIZE = 40 }; /* 32 hex digits, perhaps "-" and a number of parts, and a NUL */
 
@@ -34,9 +34,9 @@ static inline bool s3_key_is_directory(const char *key)
 /* ---- info.c ---- */
 
 enum s3_object_kind {
-    S3_OBJECT_NONE,      /* a symbolic link or a special file */
-    S3_OBJECT_FILE,      /* the object NAME */
-    S3_OBJECT_DIRECTORY, /* the empty object NAME/ */
+    S3_OBJECT_NONE,      /* not an object: a symbolic link or a special file */
+    S3_OBJECT_FILE,      /* a regular file, which is the object NAME */
+    S3_OBJECT_DIRECTORY, /* a directory, which is the empty object NAME/ */
     S3_OBJECT_IMPLICIT   /* a directory that exists only for its entries, and is no object */
 };
 
@@ -44,8 +44,9 @@ struct s3_object_info {
     enum s3_object_kind kind;
     uint64_t size;
     struct timespec modified, changed; /* mtime and ctime */
-    char etag[S3_ETAG_SIZE];           /* without quotes */
-    bool etag_stored;                  /* the contents are still those that were uploaded */
+    char etag[S3_ETAG_SIZE];           /* the object's ETag, without quotes */
+    /* True if `etag` was stored at the upload, and the contents are unchanged since. */
+    bool etag_stored;
 };
 
 /* Fills *ret_info with an object's kind, size, mtime and ETag from the result of a successful
@@ -65,9 +66,9 @@ struct slice s3_etag_xattr(const char *etag, uint64_t size, struct timespec modi
 
 /* The x-amz-meta-* headers, content headers and tags of one object. Starts as all zeroes. */
 struct s3_metadata {
-    struct vfs_xattr *xattrs; /* owned */
+    struct vfs_xattr *xattrs; /* the metadata as extended attributes; the struct owns them */
     size_t count;
-    size_t user_size; /* of the x-amz-meta-* names and values */
+    size_t user_size; /* total bytes of the x-amz-meta-* names and values */
     struct version_lock lock;
 };
 
@@ -103,14 +104,15 @@ void s3_metadata_to_xml(struct s3_request *request, const struct s3_metadata *me
 
 enum s3_write_result {
     S3_WRITE_OK,
-    S3_WRITE_NO_BUCKET,          /* the bucket was removed or renamed during the request */
-    S3_WRITE_NO_OBJECT,          /* If-Match was given, and the key has no object */
-    S3_WRITE_CONDITION_FAILED,   /* an If-* header does not hold for the existing object */
-    S3_WRITE_APPEND_ONLY,        /* the name exists, and the access key may not replace it */
-    S3_WRITE_CONFLICT,           /* the object changed after each check of the conditions */
-    S3_WRITE_CONTENDED,          /* other clients won too many races, or changed the upload */
-    S3_WRITE_TOO_MANY_VERSIONS,  /* the key has VERSIONS_MAX versions */
-    S3_WRITE_VERSION_PROTECTED,  /* a lock or an append-only key protects the version null */
+    S3_WRITE_NO_BUCKET,         /* the bucket was removed or renamed during the request */
+    S3_WRITE_NO_OBJECT,         /* If-Match was given, and the key has no object */
+    S3_WRITE_CONDITION_FAILED,  /* an If-* header does not hold for the existing object */
+    S3_WRITE_APPEND_ONLY,       /* the name exists, and the access key may not replace it */
+    S3_WRITE_CONFLICT,          /* the object changed after each check of the conditions */
+    S3_WRITE_CONTENDED,         /* other clients won too many races, or changed the upload */
+    S3_WRITE_TOO_MANY_VERSIONS, /* the key has VERSIONS_MAX versions */
+    /* An object lock or an append-only key protects the version with the ID "null". */
+    S3_WRITE_VERSION_PROTECTED,
     S3_WRITE_METADATA_TOO_LARGE, /* the file's extended attributes do not fit */
     S3_WRITE_MEMBER_TOO_OLD,     /* the cluster's active protocol lacks a feature */
     S3_WRITE_VFS_ERROR           /* any other failure, such as a quota, a full disk or no quorum */
@@ -131,7 +133,8 @@ void s3_prune_empty(struct s3_request *request, vfs_done_fn *done, void *arg);
 
 /* ---- expiry.c ---- */
 
-/* Deletes idle multipart uploads in the background, from its creation on. */
+/* The background task that deletes idle multipart uploads. It runs once its shared state has been
+ * created. */
 extern const struct s3_shared_kind s3_upload_expiry;
 
 #endif

@@ -9,7 +9,7 @@
 
 enum {
     S3_READ_SIZE = 1024 * 1024,
-    S3_TRIES_MAX = 32 /* of a conditional change, while the object keeps changing */
+    S3_TRIES_MAX = 32 /* most attempts at a conditional change while the object keeps changing */
 };
 
 static inline struct vfs_path s3_object_path(const struct s3_request *request, const char *key)
@@ -41,14 +41,14 @@ const char *s3_etag_quoted(struct s3_request *request, const char *etag);
 struct s3_writer {
     struct s3_request *request;
     struct s3_metadata *metadata;
-    struct vfs_file *file; /* NULL for a directory */
+    struct vfs_file *file; /* the staged file with the object's data; NULL for a directory */
 
     /* The caller sets these before s3_writer_publish(). */
     uint64_t size;
     char etag[S3_ETAG_SIZE];
-    struct s3_object_checksum checksum; /* may have the kind NONE */
-    struct timespec modified;           /* zero: now */
-    const char *upload;                 /* the ID of the upload that is being completed, or NULL */
+    struct s3_object_checksum checksum; /* the object's checksum; kind NONE if it has none */
+    struct timespec modified;           /* the object's mtime; zero: the current time */
+    const char *upload; /* ID of the multipart upload that is being completed, or NULL */
 
     /* The caller reads these in `done`. */
     enum s3_write_result result;
@@ -56,9 +56,10 @@ struct s3_writer {
 
     uint8_t state;
     struct s3_conditions conditions;
-    struct vfs_placement placement; /* the condition of the next installation */
+    /* The condition under which the next attempt installs the file at its key. */
+    struct vfs_placement placement;
     unsigned tries;
-    bool has_tried; /* to install the object */
+    bool has_tried; /* true after the first attempt to install the object */
     s3_step_fn *done;
     void *arg;
 };
@@ -72,7 +73,8 @@ struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata
 /* Publishes the object durably if the request's If-Match and If-None-Match hold, and calls `done`,
  * also after a failure. Ends the request instead if s3_settings_load() fails. Call it only once. */
 void s3_writer_publish(struct s3_writer *writer, s3_step_fn *done, void *arg);
-/* The number of leading directories of `key` that the identity may not remove. */
+/* Returns the number of leading directories of `key` that the request's access key may not
+ * remove. */
 unsigned s3_directories_kept(struct s3_request *request, const char *key);
 
 /* ---- checksums.c ---- */
@@ -120,12 +122,17 @@ void s3_require_own_links(struct s3_request *request, void (*next)(void *arg), v
 
 struct s3_transfer {
     struct s3_request *request;
-    struct vfs_file *from;  /* the copy source; NULL: the body, or a directory */
-    struct vfs_range range; /* of the source; size S3_SIZE_UNKNOWN: a body of unknown size */
-    struct vfs_file *to;    /* NULL: there must be no data */
+    /* The open copy source; NULL if the source is the request's body or a directory. */
+    struct vfs_file *from;
+    /* The source's byte range; its size is S3_SIZE_UNKNOWN for a body of unknown size. */
+    struct vfs_range range;
+    struct vfs_file *to; /* the file to write; NULL if the source must have no data */
     uint64_t offset;
-    enum s3_checksum_kind wanted; /* NONE: whichever the client has sent */
-    bool keeps_etag;              /* a copy needs no digests, and so reads nothing that it shares */
+    /* The kind of checksum to compute; NONE: whichever the client has sent. */
+    enum s3_checksum_kind wanted;
+    /* True if a copy keeps its source's ETag, so that shared chunks need not be read for
+     * digests. */
+    bool keeps_etag;
 
     /* Results. */
     char source_etag[S3_ETAG_SIZE];
@@ -137,9 +144,9 @@ struct s3_transfer {
     struct s3_hasher md5_hasher, hasher;
     struct vfs_node *source_bucket;
     struct s3_reopen *reopen;
-    struct blob *read; /* from the source */
-    struct slice data; /* the current piece */
-    uint64_t shared;   /* bytes that vfs_copy() has added to `to` */
+    struct blob *read; /* buffer with the latest piece read from the copy source */
+    struct slice data; /* the piece of data that is being processed */
+    uint64_t shared;   /* bytes that vfs_copy() has added to `to` by sharing the source's chunks */
     bool last;
     vfs_done_fn *found;
     s3_step_fn *done;

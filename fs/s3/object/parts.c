@@ -1,4 +1,4 @@
-/* See parts.h. */
+/* Encodes, parses and checks the parts of multipart uploads; see parts.h. */
 #include "s3/object/parts.h"
 #include "base/byte_order.h"
 #include "http/headers.h"

@@ -14,16 +14,17 @@
 
 enum {
     S3_PARTS_MAX = 10000,
-    S3_PART_SIZE_MIN = 5 << 20, /* except for the last part */
+    S3_PART_SIZE_MIN = 5 << 20, /* least bytes in a part, except for the last part */
     S3_PART_ENTRY_SIZE = 80,
-    S3_PART_SIZES_MAX = 16 * 1024, /* bytes of s3_part_sizes_encode() that an object stores */
-    S3_PART_XATTRS_MAX = 40 * 1024 /* bytes of these and of the parts' checksums together */
+    S3_PART_SIZES_MAX = 16 * 1024, /* most bytes of encoded part sizes that an object stores */
+    /* Most bytes of the encoded part sizes and part checksums together. */
+    S3_PART_XATTRS_MAX = 40 * 1024
 };
 
 struct s3_part {
     unsigned number;
     uint64_t size;
-    int64_t time; /* seconds */
+    int64_t time; /* when the part was uploaded, in seconds since the epoch */
     uint8_t md5[S3_MD5_SIZE];
     struct s3_checksum checksum;
 };
@@ -61,7 +62,8 @@ static inline const char *s3_checksum_type_name(enum s3_checksum_type type)
 {
     return type == S3_FULL_OBJECT ? "FULL_OBJECT" : "COMPOSITE";
 }
-bool s3_checksum_is_crc(enum s3_checksum_kind kind); /* only these can be S3_FULL_OBJECT */
+/* Returns true for a CRC. Only CRCs can have the checksum type S3_FULL_OBJECT. */
+bool s3_checksum_is_crc(enum s3_checksum_kind kind);
 /* Derives the object's checksum from those of the parts. Returns false if that is impossible. */
 bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checksum_kind kind,
                        enum s3_checksum_type type, struct s3_object_checksum *ret);
@@ -71,8 +73,9 @@ bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checks
 void s3_part_sizes_encode(const struct s3_part *parts, size_t count, struct buf *out);
 
 struct s3_part_place {
-    unsigned count;        /* of all parts */
-    uint64_t offset, size; /* zero if the part does not exist */
+    unsigned count; /* number of parts in the object */
+    /* The part's byte range in the object; zero if the part does not exist. */
+    uint64_t offset, size;
 };
 /* Finds the offset and size of part `number`, and the number of parts, in a text from
  * s3_part_sizes_encode(). Returns false if the text is malformed, or does not add up to

@@ -9,7 +9,7 @@ struct s3_put {
     struct s3_request *request;
     uint8_t state;
     struct s3_metadata *metadata;
-    unsigned copied; /* the parts of the metadata that come from the copy source */
+    unsigned copied; /* S3_METADATA_* flags of the metadata that comes from the copy source */
     struct s3_transfer *transfer;
     struct s3_writer *writer;
 };

@@ -1,8 +1,8 @@
 /* reopen: lets a download or a copy continue when its object is replaced or gets a delete marker.
  *
- * The current version is read from the visible file. Before protocol version 9, or after a missed
- * announcement (PROTOCOL 28), its chunks are freed soon after it loses its name.
- * In a versioned bucket, the same bytes remain in the version's data file. */
+ * The current version is read from the visible file. Before protocol version 9, or if the open file
+ * was not announced in time (protocol/open-files.md#announcing), its chunks are freed soon after it
+ * loses its name. In a versioned bucket, the same bytes remain in the version's data file. */
 #ifndef TOYSTORE_FS_S3_OBJECT_REOPEN_H
 #define TOYSTORE_FS_S3_OBJECT_REOPEN_H
 

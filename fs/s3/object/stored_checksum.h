@@ -14,8 +14,9 @@
 enum { S3_OBJECT_CHECKSUM_SIZE = S3_CHECKSUM_TEXT_SIZE + 8, S3_CHECKSUM_XATTR_SIZE = 128 };
 
 struct s3_object_checksum {
-    struct s3_checksum sum; /* kind NONE: the object has none */
-    unsigned parts;         /* for a composite checksum (over the parts' checksums); else 0 */
+    struct s3_checksum sum; /* the checksum's algorithm and value; kind NONE: the object has none */
+    /* Number of parts if the checksum is composite (over the parts' checksums); else 0. */
+    unsigned parts;
 };
 
 /* Formats the checksum as in S3: base64, and "-PARTS" if it is composite. */

@@ -6,7 +6,7 @@
 struct tagging {
     struct s3_request *request;
     struct vfs_xattr tags; /* an empty value: no tags */
-    struct vfs_node *node; /* a reference */
+    struct vfs_node *node; /* a reference to the object's file */
 };
 
 static void tagging_on_set(void *arg, const struct vfs_result *result)

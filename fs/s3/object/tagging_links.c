@@ -11,15 +11,15 @@ enum { ENTRIES_MAX = 100000 }; /* that one request searches */
 
 struct directory {
     struct directory *next;
-    const char *path; /* with its bucket */
+    const char *path; /* the directory's path, including its bucket */
 };
 
 struct search {
     struct s3_request *request;
     ino_t file;
-    nlink_t missing; /* names */
+    nlink_t missing; /* number of the file's hard links that are not found yet */
     size_t entries;
-    struct directory *first, *last; /* still to be read */
+    struct directory *first, *last; /* the queue of directories still to be read */
     struct map known;               /* the paths that have been queued */
     s3_step_fn *next;
     void *arg;

@@ -16,7 +16,7 @@ struct tag_set {
     struct tag tags[S3_TAGS_MAX]; /* sorted by key */
     size_t count, count_max;
     struct arena arena;
-    const char *why; /* NULL while the set is valid */
+    const char *why; /* the error message; NULL while the set is valid */
 };
 
 static bool is_text(struct slice text, size_t characters_max)

@@ -31,29 +31,35 @@ enum { S3_ID_BUCKET_SIZE = 16, S3_ID_KEY_SIZE = 32, S3_ID_TIME_SIZE = 16, S3_ID_
 
 /* ---- upload.c ---- */
 
-/* What CreateMultipartUpload has asked for. */
+/* The checksum algorithm and type that CreateMultipartUpload has asked for. */
 struct s3_upload_checksum {
-    enum s3_checksum_kind algorithm; /* may be NONE */
+    enum s3_checksum_kind algorithm; /* the requested checksum algorithm; NONE if there is none */
     enum s3_checksum_type type;
 };
 struct s3_upload_checksum s3_upload_checksum_of(const struct vfs_result *upload);
-/* Returns the key of an upload in any state, or NULL if an earlier release has gathered it. */
+/* Returns the object key of a multipart upload in any state, or NULL if an earlier release has
+ * already joined its parts. */
 const struct slice *s3_upload_key_of(const struct vfs_result *upload);
 
 struct s3_upload {
     struct s3_request *request;
     const char *id;
-    struct vfs_node *directory; /* a reference, or NULL */
-    bool is_counted;            /* that directory counts against quotas */
-    struct vfs_file *file;      /* closed with the request, unless it is taken away */
+    /* A reference to the hidden directory that holds the upload's file, or NULL. */
+    struct vfs_node *directory;
+    bool is_counted; /* true if `directory` counts against quotas */
+    /* The upload's open file; closed with the request, unless a caller takes it over. */
+    struct vfs_file *file;
     bool is_open;
-    struct s3_upload_checksum checksum; /* of an open upload */
+    /* The requested checksum algorithm and type; set while the upload accepts parts. */
+    struct s3_upload_checksum checksum;
 
-    bool has_credit; /* only upload_quota.c writes these */
+    /* True once the amount by which the upload may exceed a quota is computed. Only upload_quota.c
+     * writes this field and the two credit_* fields. */
+    bool has_credit;
     unsigned credit_files;
     uint64_t credit_bytes;
 
-    struct s3_part *parts; /* see s3_upload_read_parts() */
+    struct s3_part *parts; /* the parts that s3_upload_read_parts() has read */
     size_t part_count, parts_wanted;
     unsigned next, last;
     uint8_t *entries;
@@ -65,7 +71,7 @@ struct s3_upload {
 /* Allocates a handle for the upload that the request's uploadId names, without checking that it
  * exists. */
 struct s3_upload *s3_upload_new(struct s3_request *request);
-/* Whether the ID is one for the request's bucket and key. */
+/* Returns true if the upload's ID belongs to the request's bucket and key. */
 bool s3_upload_id_is_valid(const struct s3_upload *upload);
 void s3_upload_set_directory(struct s3_upload *upload, struct vfs_node *directory, bool is_counted);
 
@@ -82,9 +88,12 @@ void s3_upload_read_parts(struct s3_upload *upload, unsigned first, unsigned las
  * or no longer open, and otherwise as s3_fail_write() does. */
 void s3_upload_fail(struct s3_upload *upload, const struct vfs_result *result);
 
-const char *s3_upload_bucket_prefix(struct s3_request *request); /* of the IDs of its bucket */
-int64_t s3_upload_initiated(const char *id);                     /* seconds */
-void s3_upload_write_owners(struct s3_xml *xml); /* <Initiator>, <Owner> and <StorageClass> */
+/* Returns the prefix that the IDs of all uploads in the request's bucket share. */
+const char *s3_upload_bucket_prefix(struct s3_request *request);
+/* Returns the creation time in an upload ID, in seconds since the epoch. */
+int64_t s3_upload_initiated(const char *id);
+/* Writes the XML elements <Initiator>, <Owner> and <StorageClass>. */
+void s3_upload_write_owners(struct s3_xml *xml);
 
 /* ---- upload_find.c ---- */
 
@@ -97,13 +106,15 @@ void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
 /* ---- upload_quota.c ---- */
 
 enum s3_credit { S3_CREDIT_REPLACED, S3_CREDIT_OTHER_UPLOADS };
-/* If `refusal` is that of a quota, and a credit that the upload does not have yet may help, works
- * out that credit, calls `done` and returns true. The caller then repeats its step. Otherwise
- * returns false. `done` gets an error if the credit cannot be read. */
+/* Computes a *credit*: the amount by which the upload may exceed a quota, because it will replace
+ * objects. If `refusal` is a quota error and the upload has no credit yet that could help, computes
+ * it, calls `done` and returns true; the caller then repeats its step. Otherwise returns false.
+ * `done` gets an error if the credit cannot be read. */
 bool s3_upload_find_credit(struct s3_upload *upload, enum s3_credit kind,
                            const struct vfs_result *refusal, vfs_done_fn *done, void *arg);
 void s3_upload_drop_credit(struct s3_upload *upload);
-/* Like vfs_discount() in the upload's directory, and adds the credit. */
+/* Lets quota checks in the upload's directory disregard `files` files and `bytes` bytes, plus the
+ * upload's quota credit; see vfs_discount(). */
 void s3_upload_discount(const struct s3_upload *upload, unsigned files, uint64_t bytes);
 
 /* ---- expiry.c ---- */
@@ -115,14 +126,18 @@ typedef enum s3_scan_action s3_scan_fn(void *arg, const char *id, const struct v
  * `done`. */
 struct s3_scan *s3_scan_uploads(struct vfs *vfs, const char *prefix, s3_scan_fn *visit,
                                 vfs_done_fn *done, void *arg);
-/* Like s3_scan_uploads(), but does not search the annexes of other buckets than `bucket`. */
+/* Like s3_scan_uploads(), but skips the hidden upload directories of buckets other than
+ * `bucket`. */
 struct s3_scan *s3_scan_bucket_uploads(struct vfs *vfs, struct vfs_node *bucket, const char *prefix,
                                        s3_scan_fn *visit, vfs_done_fn *done, void *arg);
-struct vfs_node *s3_scan_directory(const struct s3_scan *scan); /* of the upload being visited */
+/* Returns the directory that holds the upload being visited. */
+struct vfs_node *s3_scan_directory(const struct s3_scan *scan);
 /* Returns true if the upload being visited has not changed for seven days: by the trusted clock if
  * the cluster has one, and otherwise by this node's. */
 bool s3_upload_is_idle(const struct s3_scan *scan, const struct vfs_result *upload);
-void s3_scan_count_removed(struct s3_scan *scan, uint64_t *counter); /* adds to it from now on */
-void s3_scan_abandon(struct s3_scan *scan); /* after the node has stopped; accepts NULL */
+/* Makes the scan add each upload that it removes from now on to *counter. */
+void s3_scan_count_removed(struct s3_scan *scan, uint64_t *counter);
+/* Frees an unfinished scan, after the node has stopped. Accepts NULL. */
+void s3_scan_abandon(struct s3_scan *scan);
 
 #endif

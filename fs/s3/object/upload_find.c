@@ -15,7 +15,8 @@ enum place { PLACE_BUCKET, PLACE_SHARED, PLACE_NESTED, PLACE_SEARCHED, PLACE_KNO
 
 struct search {
     struct s3_upload *upload;
-    void (*act)(struct search *search); /* on upload->directory; calls search_on_result() */
+    /* Acts on the upload in upload->directory, and calls search_on_result(). */
+    void (*act)(struct search *search);
     enum place place;
     bool has_annex;
     struct s3_scan *scan;

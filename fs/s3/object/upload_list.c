@@ -111,8 +111,8 @@ void s3_list_parts(struct s3_request *request)
 /* ---- ListMultipartUploads ---- */
 
 struct row {
-    char *key;               /* owned */
-    char id[S3_ID_SIZE + 1]; /* empty: `key` is a common prefix */
+    char *key;               /* the object key or common prefix; the row owns it */
+    char id[S3_ID_SIZE + 1]; /* the upload's ID; empty if `key` is a common prefix */
     struct s3_upload_checksum checksum;
 };
 

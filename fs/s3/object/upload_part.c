@@ -13,9 +13,9 @@ struct part_upload {
     struct s3_upload *upload;
     struct s3_transfer *transfer;
     struct s3_part part;
-    uint64_t freed;                          /* bytes of the earlier part with this number */
-    uint64_t more;                           /* of the quota check in progress */
-    void (*checked)(struct part_upload *op); /* runs when that check has passed */
+    uint64_t freed; /* bytes of the earlier part with this number */
+    uint64_t more;  /* additional bytes that the quota check in progress asks for */
+    void (*checked)(struct part_upload *op); /* runs when the quota check has passed */
 };
 
 static void part_on_committed(void *arg, const struct vfs_result *result)

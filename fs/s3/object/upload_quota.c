@@ -13,16 +13,16 @@
 #include "vfs/vfs_uploads.h"
 
 enum {
-    UPLOADS_MAX = 100, /* that are read for one credit; further ones add nothing to it */
-    BLOCK_SIZE = 512   /* of st_blocks */
+    UPLOADS_MAX = 100, /* most uploads read for one credit; further ones add nothing to it */
+    BLOCK_SIZE = 512   /* bytes in one unit of st_blocks */
 };
 
 struct survey {
     struct s3_upload *upload;
     enum s3_credit kind;
-    const char *ids[UPLOADS_MAX]; /* of the other uploads that have not been read yet */
+    const char *ids[UPLOADS_MAX]; /* IDs of the other uploads that have not been read yet */
     size_t id_count;
-    const char *keys[UPLOADS_MAX + 1]; /* of the objects that have been read */
+    const char *keys[UPLOADS_MAX + 1]; /* keys of the objects that have been read */
     size_t key_count;
     uint64_t most; /* bytes that the object being read can add */
     vfs_done_fn *done;

@@ -29,8 +29,8 @@ struct call {
     struct versions_change change;
     struct object_version version, *ret;
     struct version_history *history;
-    struct vfs_file *file;          /* staged for a new stand-in */
-    const struct s3_writer *writer; /* of an upload, or NULL */
+    struct vfs_file *file;          /* the staged file for a new stand-in */
+    const struct s3_writer *writer; /* the writer if the call is part of an upload, or NULL */
     unsigned tries;
     vfs_done_fn *done;
     void *arg;

@@ -26,9 +26,9 @@ struct lister {
     struct s3_request *request;
     struct s3_walk_query query;
     struct version_id after;
-    uint64_t after_place;           /* 0: the marker is a bare ID */
+    uint64_t after_place;           /* the place in the marker; 0: the marker is a bare ID */
     uint64_t returned;              /* the marker's last number, or 0 */
-    struct version_history history; /* of the marker's key */
+    struct version_history history; /* the versions of the marker's key */
     struct item *items;
     size_t count, started, inspecting;
     bool is_truncated;

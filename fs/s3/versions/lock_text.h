@@ -8,12 +8,13 @@
 
 enum { S3_LOCK_DATE_SIZE = 48 };
 
-const char *s3_lock_mode_name(enum retention_mode mode); /* "" for none */
-void s3_lock_date_format(int64_t until_ms,
-                         char ret[S3_LOCK_DATE_SIZE]); /* 2030-01-02T03:04:05.000Z */
+/* Returns the S3 name of a retention mode; "" for no retention. */
+const char *s3_lock_mode_name(enum retention_mode mode);
+/* Formats a retention date like 2030-01-02T03:04:05.000Z. */
+void s3_lock_date_format(int64_t until_ms, char ret[S3_LOCK_DATE_SIZE]);
 
-/* Each parses texts that may be NULL into its part of `*lock`, and returns false if one is
- * malformed. A retention needs both texts, or neither. */
+/* These parse a retention or a legal hold into `*lock`, from texts that may be NULL. They return
+ * false if a text is malformed. A retention needs both its mode and its date, or neither. */
 bool s3_retention_parse(const char *mode, const char *date, struct version_lock *lock);
 bool s3_legal_hold_parse(const char *status, struct version_lock *lock);
 

@@ -21,8 +21,8 @@ struct queue {
 
 struct turn {
     struct list link;
-    struct queue *queue; /* NULL: an outage has released the change from its queue */
-    struct slice name;   /* of the queue */
+    struct queue *queue; /* the key's queue; NULL: an outage has released the change from it */
+    struct slice name;   /* the queue's name, BUCKET/KEY */
     struct s3_request *request;
     const char *key;
     struct versions_change change;

@@ -40,7 +40,8 @@ void s3_object_inspect(struct s3_request *request, enum versions_access access, 
 /* Like vfs_inspect_open() of the request's copy source, which is in `bucket`. */
 void s3_source_inspect(struct s3_request *request, struct vfs_node *bucket, vfs_done_fn *done,
                        void *arg);
-/* Like s3_version_read(), but ends the request and returns false if it is malformed. */
+/* Parses the version ID `text` like s3_version_read(), but ends the request and returns false if it
+ * is malformed. */
 bool s3_version_parse(struct s3_request *request, const char *text, struct version_id *ret);
 const char *s3_version_text(struct s3_request *request, const struct version_id *id);
 /* Ends a request that has named a delete marker, or has found one as the current version. */
@@ -57,7 +58,8 @@ struct versions_change s3_version_change(struct s3_request *request, enum versio
  * gives the same ID, so a repeated completion adds no second version. Call it again after
  * s3_settings_load(). */
 void s3_version_choose(struct s3_request *request, const char *upload);
-/* Like vfs_install() of the writer's file, in a versioned bucket. */
+/* Installs the writer's staged file as a new object version: vfs_install() for a versioned
+ * bucket. */
 void s3_version_install(struct s3_writer *writer, const struct vfs_placement *placement,
                         vfs_done_fn *done, void *arg);
 /* Like vfs_set() of extended attributes, for the version that s3_object_inspect() has found. */
@@ -84,10 +86,11 @@ void s3_lock_reply(struct s3_request *request, const struct version_lock *lock);
 struct s3_version_delete {
     struct s3_request *request;
     const char *key;
-    const char *version; /* NULL: add a delete marker */
+    const char *version; /* ID of the version to delete; NULL: add a delete marker */
     /* Evaluates the request's conditions; NULL if there are none. */
     bool (*holds)(void *arg, const struct s3_object_info *object);
-    void (*done)(void *arg, enum s3_error error, const char *why); /* `why` may be NULL */
+    /* Called with the deletion's result; `why` is an error message, or NULL. */
+    void (*done)(void *arg, enum s3_error error, const char *why);
     void *arg;
 
     const char *marker; /* result: the ID of the delete marker that was added or deleted; or NULL */
