@@ -1,4 +1,4 @@
-/* client: see client.h. */
+/* Error messages and exit statuses of commands; see client.h. */
 #include "client/client.h"
 
 #include "fs/core/store/report_decode.h"

@@ -16,14 +16,14 @@ enum {
 extern const char client_default_node[];
 
 struct store_client {
-    const char *node; /* HOST:PORT */
+    const char *node; /* address of the node to connect to, as HOST:PORT */
     struct remote *remote;
-    int exit_status; /* of the last function that has printed a failure */
-    /* For messages: */
+    int exit_status; /* exit status set by the last function that printed a failure */
+    /* The next three fields are only for error messages. */
     const char *command;
-    const char *subject; /* the first operand, or else the command */
-    const char *at;      /* the snapshot as the user has named it, or NULL */
-    /* The output goes to a terminal, and the working directory is in a mount. A command that
+    const char *subject; /* named in error messages: the first operand, or else the command */
+    const char *at;      /* the snapshot to read, as the user typed it; NULL: the current files */
+    /* True if the output goes to a terminal and the working directory is in a mount. A command that
      * changes a key may then refuse a bare name, and //NAME is always a key. */
     bool types_in_mount;
 };
@@ -54,23 +54,25 @@ __attribute__((format(printf, 1, 2))) void client_say(const char *format, ...);
 int client_complain(const char *what, const char *why);
 /* Prints "toystore: PATH: CAUSE"; the empty path is shown as ".". */
 void report_path(const char *path, const char *cause);
-const char *client_last_complaint(void); /* "WHAT: WHY", or "" */
+const char *client_last_complaint(void); /* the last error, as "WHAT: WHY"; or "" */
 /* Prints the negative errno of a local file, or of standard output for "-". Returns EXIT_NO. */
 int client_complain_of_file(const char *file, int error);
 int client_exit_of(enum toystore_status status);
-int client_exit_of_errno(int error); /* as struct store_face has them: 0 or negative */
+int client_exit_of_errno(int error); /* maps 0 or a negative errno to an exit status */
 /* Prints the node's message about a failed call, or else the meaning of `status`. Silent for OK. */
 void client_explain(const struct store_client *client, enum toystore_status status,
                     const char *message);
-/* Return a call's exit status, and print the cause if the connection is lost (`alive` is false).
- * The outcome of a put is then indeterminate. */
+/* These return a call's exit status, and print the cause if the connection is lost (`alive` is
+ * false). The outcome of a put is then indeterminate. */
 int client_finish(struct store_client *client, bool alive);
 int client_finish_put(struct store_client *client, bool alive);
 /* Returns false, after printing the cause, if the node is not known to be in a cluster. */
 bool client_is_ready(struct store_client *client);
-/* Writes the id of the node's cluster to `ret`. Returns false like CLIENT_FETCH(). */
+/* Writes the id of the node's cluster to `ret`. On failure, prints the cause, sets
+ * client->exit_status and returns false. */
 bool client_cluster_id(struct store_client *client, char *ret, size_t size);
-/* Like REMOTE_FETCH(), but prints the cause of a failure, and sets client->exit_status. */
+/* Fetches and decodes the node's report `what`, like REMOTE_FETCH(). On failure, prints the cause
+ * and sets client->exit_status. */
 #define CLIENT_FETCH(T, client, what, argument)                                                    \
     ((struct T *)client_fetch(&T##_type, client, what, argument))
 void *client_fetch(const struct report_type *type, struct store_client *client, const char *what,

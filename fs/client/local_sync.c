@@ -1,4 +1,4 @@
-/* See local_sync.h. */
+/* Syncs local files and directories; see local_sync.h. */
 #include "client/local_sync.h"
 
 #include <errno.h>

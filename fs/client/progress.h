@@ -6,16 +6,16 @@
 
 enum progress_unit {
     PROGRESS_FILES,
-    PROGRESS_NAMES, /* `files` includes directories */
-    PROGRESS_BYTES  /* `files` is not shown */
+    PROGRESS_NAMES, /* the count in progress.files includes directories */
+    PROGRESS_BYTES  /* only bytes are shown, without a count of files */
 };
 
 struct progress {
     const char *verb;
     uint64_t done_bytes, files;
-    uint64_t total_bytes; /* 0: unknown, so there is no bar */
+    uint64_t total_bytes; /* bytes expected in all; 0 if unknown, and then no bar is drawn */
     enum progress_unit unit;
-    uint64_t drawn_ms; /* 0: nothing is drawn */
+    uint64_t drawn_ms; /* time of the last redraw; 0 if nothing is drawn */
 };
 
 bool progress_is_shown(void);

@@ -13,7 +13,7 @@ static const char digits[] = "0123456789", blanks[] = " \t\r\n";
 
 struct unit {
     uint64_t factor;
-    bool of_bytes; /* it ends in B */
+    bool of_bytes; /* true if the unit's name ends in B */
 };
 
 /* Reads an optional unit, and returns the text after it. */

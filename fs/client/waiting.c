@@ -15,14 +15,14 @@ enum {
     CAUSE_SIZE = 800,
     LINE_SIZE = GOAL_SIZE + CAUSE_SIZE + 2,
     SERIES_GAP_MS = 2000,  /* waits that follow each other this closely count as one */
-    NEW_NUMBERS_MS = 60000 /* between lines that differ only in their numbers */
+    NEW_NUMBERS_MS = 60000 /* least time between two lines that differ only in their numbers */
 };
 
 static struct {
     char goal[GOAL_SIZE], cause[CAUSE_SIZE], said[LINE_SIZE];
-    uint64_t quiet_since_ms; /* the first goal of a series, or the last line */
-    uint64_t ended_ms;       /* the last goal */
-    uint64_t silent_ms;      /* spent on the connection since its last useful reply */
+    uint64_t quiet_since_ms; /* when the series of waits began, or the last line was printed */
+    uint64_t ended_ms;       /* when the last wait ended */
+    uint64_t silent_ms;      /* time spent waiting on the connection since its last useful reply */
     unsigned lines;
 } waiting;
 

@@ -1,4 +1,4 @@
-/* waiting: tells the user what a command waits for, and notices a wait that makes no progress.
+/* waiting: prints what a command waits for, and notices a wait that makes no progress.
  *
  * A wait has a goal, and may have a cause that delays it. After WAITING_QUIET_MS, the line
  * "toystore: waiting for GOAL: CAUSE" goes to standard error, whether or not that is a terminal. It

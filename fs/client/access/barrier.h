@@ -12,16 +12,17 @@
 
 #include <sys/stat.h>
 
-/* Beyond either bound, a barrier admits only root. Two lists fit into the label of an archive. */
+/* Limits on the barriers in a list, and on the users and groups in one barrier. Beyond either, a
+ * barrier admits only root. Two lists fit into the label of an archive. */
 enum { BARRIERS_MAX = 4, BARRIER_IDS_MAX = 24 };
 
 struct access_entry {
     bool is_group;
-    uint8_t permissions; /* 0 to 7, after the ACL's mask */
+    uint8_t permissions; /* rwx bits of this user or group (0 to 7), after the ACL's mask */
     uint32_t id;
 };
 
-/* Only the search permission is kept. A zeroed barrier admits only root. */
+/* The users and groups that may search (x) one directory. A zeroed barrier admits only root. */
 struct barrier {
     struct access_entry entries[BARRIER_IDS_MAX];
     size_t count;
@@ -37,7 +38,8 @@ struct barriers {
 
 /* Adds a directory's search permissions to `barriers`, if they keep out any further user. */
 void barriers_add(struct barriers *barriers, const struct stat *attr, struct slice acl);
-/* Drops from `barriers` the search restrictions that a directory with `attr` and `acl` implies. */
+/* Drops from `barriers` each search restriction that a directory with `attr` and `acl` already
+ * enforces. */
 void barriers_remove_implied(struct barriers *barriers, const struct stat *attr, struct slice acl);
 /* Restricts the owner, group and mode in *attr, so that a copy admits no user whom its source's
  * parent directories (`barriers`) keep out. Returns false if nothing had to change. Otherwise

@@ -1,22 +1,23 @@
-/* The directories above a directory that is mirrored, backed up or restored (barrier.h).
- *
- * The functions return 0 or a negative errno, and `call` then has the cause. */
+/* Reads the permissions of the parent directories of a tree that is mirrored, backed up or
+ * restored, so that its copy grants no extra access (barrier.h). The functions return 0 or a
+ * negative errno, and `call` then has the cause. */
 #ifndef TOYSTORE_FS_CLIENT_ACCESS_PARENTS_H
 #define TOYSTORE_FS_CLIENT_ACCESS_PARENTS_H
 
 #include "client/access/barrier.h"
 #include "client/files/store_io.h"
 
-/* barriers_add() or barriers_remove_implied(). */
+/* Updates `barriers` with one directory's permissions: barriers_add() or
+ * barriers_remove_implied(). */
 typedef void barriers_change_fn(struct barriers *barriers, const struct stat *attr,
                                 struct slice acl);
 
 /* Reads `path` with its extended attributes into `call`. Returns 0 or a negative errno. */
 int access_inspect(struct store_io *io, const char *path, struct reply *call);
-/* Returns the access ACL among the attributes, or an empty slice. */
+/* Returns the access ACL among the extended attributes, or an empty slice. */
 struct slice access_acl_among(const struct vfs_xattr *xattrs, size_t count);
-/* Returns a copy of the array, sorted by name, with `acl` as the access ACL unless that is empty.
- * The caller frees the array, whose items are borrowed. */
+/* Returns a copy of the array `xattrs`, sorted by name, with `acl` as the access ACL unless that is
+ * empty. The caller frees the array, whose items are borrowed. */
 struct vfs_xattr *access_acl_replace(const struct vfs_xattr *xattrs, size_t *count,
                                      struct slice acl);
 

@@ -1,4 +1,4 @@
-/* See cluster_version.h. */
+/* Checks features against the cluster's protocol version; see cluster_version.h. */
 #include "client/connection/cluster_version.h"
 
 bool cluster_allows(struct store_client *client, enum protocol_allows feature)

@@ -1,5 +1,5 @@
-/* What the cluster's active protocol version allows a command. Functions that fail print the cause
- * and set client->exit_status. */
+/* Checks whether the cluster's active protocol version allows a feature. Functions that fail print
+ * the cause and set client->exit_status. */
 #ifndef TOYSTORE_FS_CLIENT_CLUSTER_VERSION_H
 #define TOYSTORE_FS_CLIENT_CLUSTER_VERSION_H
 

@@ -1,4 +1,4 @@
-/* leftovers: see leftovers.h. */
+/* Saves and resumes the unfinished cleanups of deleted files; see leftovers.h. */
 #include "client/connection/leftovers.h"
 
 #include "client/connection/remote_priv.h"

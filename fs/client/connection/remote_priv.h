@@ -1,5 +1,4 @@
-/* remote_priv: the connection state that client/connection/remote.c shares with
- * client/connection/remote_methods.c and client/connection/remote_wait.c. */
+/* The private state of a command's connection to a node (remote.h), and its internal functions. */
 #ifndef TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
 #define TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
 
@@ -17,43 +16,48 @@ struct pending {
     void (*answered)(struct pending *pending, const struct frame *frame);
     toystore_done_fn *done;
     void *done_arg;
-    bool is_change; /* without a reply, its outcome is unknown */
+    bool is_change; /* true if the request writes, so a lost reply leaves its outcome unknown */
 };
 
-/* The cluster's time, as the replies to Hello have shown it; see remote_clock.c. */
+/* An estimate of the cluster's wall clock, from the replies to Hello requests (remote_clock.c). */
 struct remote_clock {
     bool is_known, is_asking;
     int64_t boot_ns;  /* the cluster's time when this machine's CLOCK_BOOTTIME was 0 */
-    int64_t asked_ns; /* CLOCK_BOOTTIME of the last Hello */
+    int64_t asked_ns; /* CLOCK_BOOTTIME when the last Hello request was sent */
 };
 
 struct remote {
     int fd;
-    struct tls *tls;   /* NULL: the cluster has no secret */
-    struct buf sealed; /* `out` after encryption */
+    struct tls *tls;   /* TLS state; NULL if the cluster has no shared secret */
+    struct buf sealed; /* outgoing bytes after TLS encryption */
     uint64_t connected_ms;
     struct session session;
     uint64_t sequence, timers;
     uint32_t ids;
-    uint32_t protocol;                     /* the cluster's protocol version as of Hello */
-    char cluster[2 * CLUSTER_ID_SIZE + 1]; /* its id, in hexadecimal */
+    uint32_t protocol; /* the cluster's active protocol version, as the node last reported it */
+    char cluster[2 * CLUSTER_ID_SIZE + 1]; /* the cluster's id, in hexadecimal */
     struct open_census *census;
-    struct leftovers *leftovers; /* see client/connection/leftovers.h; may be NULL */
+    struct leftovers *leftovers; /* unfinished cleanups of deleted files; NULL: not tracked */
     struct remote_clock clock;
     struct buf in, out;
-    size_t sent; /* bytes of `out` that the socket has taken */
+    size_t sent; /* bytes of the output buffer already written to the socket */
     bool strict;
-    unsigned patience_ms;     /* see remote_be_patient(); 0: the default */
-    uint64_t silent_ns;       /* spent waiting for the node since its last progress */
-    uint64_t written_bytes;   /* all that the socket has taken */
-    uint64_t delivered_bytes; /* those that had arrived when they last counted as progress */
-    bool unwinds;             /* see remote_unwind_when_lost() */
-    uint64_t skipped_ns;      /* by which the unwinding has advanced the timers */
-    uint64_t at_us;           /* see remote_be_at() */
+    unsigned patience_ms;   /* how long the node may take to answer; 0: the default */
+    uint64_t silent_ns;     /* time spent waiting for the node since its last progress */
+    uint64_t written_bytes; /* total bytes written to the socket */
+    /* Bytes that the node had received when that last counted as progress. */
+    uint64_t delivered_bytes;
+    /* True if a lost connection fails all pending requests, so that their operations complete; see
+     * remote_unwind_when_lost(). */
+    bool unwinds;
+    /* Time added to the clock to fire timers early after the connection was lost. */
+    uint64_t skipped_ns;
+    uint64_t at_us; /* time of the snapshot that requests read; 0: the current data */
     struct frame_scanner scanner;
     struct list pending, timers_set;
-    struct map unsent_gets; /* encoded parameters -> struct shared_get; see remote.c */
-    char node[300];         /* its address, as it was given */
+    /* Queued gets that identical ones can share: encoded parameters -> struct shared_get. */
+    struct map unsent_gets;
+    char node[300]; /* the node's address, as the caller gave it */
     char error[200];
 };
 
@@ -67,16 +71,18 @@ void remote_forget(struct remote *remote, const void *done_arg);
 bool remote_await_reply(struct remote *remote, const bool *finished, const void *done_arg);
 /* Marks the connection unusable because a request could not be submitted. Returns false. */
 bool remote_submit_failed(struct remote *remote, int error);
-bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
+/* Like remote_lost(), for a refusal by the node, which no retry can overcome. */
+bool remote_turned_away(struct remote *remote, const char *why);
 
-/* Returns the events that the connection waits for. */
+/* Returns the socket and the poll(2) events that the connection waits for. */
 struct pollfd remote_poller(struct remote *remote);
-/* Moves bytes, and calls the callbacks of replies. Returns false if the connection is lost. */
+/* Reads and writes the socket, and calls the callbacks of replies. Returns false if the connection
+ * is lost. */
 bool remote_on_events(struct remote *remote, short events);
 /* Fails the oldest request in flight. Returns false if there is none. */
 bool remote_fail_oldest(struct remote *remote);
 
-/* The clock and the timers of the store face; `arg` is the remote. */
+/* The clock and timer functions of struct store_face; `arg` is the struct remote. */
 uint64_t remote_now_ns(void *arg);
 uint64_t remote_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg);
 void remote_cancel(void *arg, uint64_t timer);

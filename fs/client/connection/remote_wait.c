@@ -16,12 +16,13 @@
 #include <sys/ioctl.h>
 
 enum {
-    /* The default. It outlasts the file layer's deadline, at which the node reports the cause. */
+    /* The default time for an answer. It outlasts the file layer's deadline, at which the node
+     * reports the cause. */
     ANSWER_WAIT_MS = FS_TIMEOUT_MS + 5000,
     /* The kernel of a frozen node still accepts small requests for a long time. */
     PROGRESS_BYTES_MIN = 32 << 10,
     UNWIND_STEPS_MAX = 1 << 20,
-    IMMEDIATE_TIMERS_MAX = 256 /* in one round of the loop */
+    IMMEDIATE_TIMERS_MAX = 256 /* timers of 0 ms that fire in one loop iteration */
 };
 
 #define MS UINT64_C(1000000)
@@ -29,7 +30,7 @@ enum {
 struct later {
     struct list link;
     uint64_t id, at_ns;
-    bool is_immediate; /* it was set for 0 ms, so it is no timeout */
+    bool is_immediate; /* true if the timer was set for 0 ms, and so is not a timeout */
     void (*fire)(void *arg);
     void *arg;
 };

@@ -1,4 +1,4 @@
-/* Finds the files for which a clone's data was first stored ("Clones" in PROTOCOL.md). */
+/* Finds the files for which a clone's data was first stored (protocol/chunks.md#clones). */
 #ifndef TOYSTORE_FS_CLIENT_CHUNK_ORIGINS_H
 #define TOYSTORE_FS_CLIENT_CHUNK_ORIGINS_H
 
@@ -7,9 +7,9 @@
 
 typedef void chunk_origin_fn(void *arg, struct op_id file);
 
-/* Calls `each` with the FILEID of the origin of every chunk of `file`, which is open for reading.
- * Blocks. Returns the status of a request that has failed, or STOPPING if the connection is lost.
- */
+/* Calls `each` for every chunk of `file`, which is open for reading, with the FILEID of the file
+ * that first stored the chunk. Blocks. Returns the status of a request that has failed, or STOPPING
+ * if the connection is lost. */
 enum toystore_status chunk_origins_visit(struct store_io *io, struct vfs_file *file,
                                          chunk_origin_fn *each, void *arg);
 

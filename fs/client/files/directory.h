@@ -7,7 +7,8 @@
 #include "wire/types.h"
 
 struct directory {
-    struct lookup lookup; /* of its key; its error says why there is no such directory */
+    /* Result of resolving the path; its error says why no directory was found. */
+    struct lookup lookup;
     struct op_id file;
     struct buf prefix;
 };
@@ -15,7 +16,8 @@ struct directory {
 /* Reads the directory's record from a majority. Prints nothing. The caller frees *ret whatever the
  * result. */
 bool directory_find(struct store_client *client, const char *path, struct directory *ret);
-/* The path certainly leads to no directory, as opposed to a lookup that failed. */
+/* Returns true if the path is known to lead to no directory, and false if the lookup merely
+ * failed. */
 bool directory_is_gone(const struct directory *directory);
 void directory_free(struct directory *directory);
 /* Returns true if the directory `file` is known not to be at `path`. If that cannot be checked,

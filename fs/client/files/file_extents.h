@@ -11,7 +11,7 @@ int file_extent_at(struct store_io *io, struct vfs_file *file, uint64_t offset, 
                    struct vfs_extent *ret);
 
 /* Calls `each` with the key of the chunk of every extent. Returns the bytes that are stored in the
- * file's entry or record instead. reply->error tells whether it has found all. */
+ * file's entry or record instead. reply->error is 0 if all extents were visited. */
 uint64_t file_each_chunk(struct store_io *io, struct vfs_file *file, struct reply *reply,
                          void (*each)(void *arg, struct slice key), void *arg);
 

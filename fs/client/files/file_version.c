@@ -1,4 +1,4 @@
-/* file_version: see file_version.h. */
+/* Looks up the version of a path in a snapshot; see file_version.h. */
 #include "client/files/file_version.h"
 
 #include "fs/core/chunks/file_record.h"
@@ -10,9 +10,9 @@
 #include "vfs/vfs_handle.h"
 
 struct answer {
-    struct toystore_op file; /* whose record was asked for; zero: the key is no record */
+    struct toystore_op file; /* FILEID of the requested file record; zero for any other key */
     enum toystore_status status;
-    struct toystore_version version; /* without its value */
+    struct toystore_version version; /* the stored version; its value is not kept */
     struct toystore_op op;
     struct hash128 fingerprint;
     bool has_tombstone_note;

@@ -1,6 +1,7 @@
-/* Tells a forgotten object version from a lost one. A snapshot's version list still names a version
- * whose data `toystore history --forget` has erased, so that command also enters the version's
- * identity in the history settings, for as long as such a snapshot exists. */
+/* Distinguishes an S3 object version that was erased on purpose from a lost one. A snapshot's
+ * version list still names a version whose data `toystore history --forget` has erased, so that
+ * command also enters the version's identity in the history settings, for as long as such a
+ * snapshot exists. */
 #ifndef TOYSTORE_FS_CLIENT_FORGOTTEN_VERSION_H
 #define TOYSTORE_FS_CLIENT_FORGOTTEN_VERSION_H
 

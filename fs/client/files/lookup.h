@@ -8,10 +8,11 @@
 
 /* Each kind follows symbolic links before the last component. */
 enum lookup_kind {
-    LOOKUP_KEY,      /* sets `key`; the last component is not read and need not exist */
-    LOOKUP_TARGET,   /* like LOOKUP_KEY, but follows a last link too */
-    LOOKUP_ENTRY,    /* sets `attr`, like lstat(2) */
-    LOOKUP_DIRECTORY /* follows a last link too; sets `attr` and `prefix`, or fails with -ENOTDIR */
+    LOOKUP_KEY,    /* sets `key`; the last component is not read and need not exist */
+    LOOKUP_TARGET, /* sets `key`, and also follows a symbolic link in the last component */
+    LOOKUP_ENTRY,  /* sets `attr`, like lstat(2) */
+    /* Follows a final symbolic link too; sets `attr` and `prefix`, or fails with -ENOTDIR. */
+    LOOKUP_DIRECTORY
 };
 
 struct lookup {
@@ -20,8 +21,8 @@ struct lookup {
     char why[400];
     struct stat attr;
     /* Stored keys, malloc()ed. They differ from the path below a directory that was renamed. */
-    char *key;    /* of the entry itself */
-    char *prefix; /* below which a directory's entries are stored */
+    char *key;    /* the key under which the directory entry is stored */
+    char *prefix; /* for a directory: the key prefix of its entries */
 };
 
 /* Resolves or stats `path`, a normalized key, as `kind` says, and waits for the result. Prints

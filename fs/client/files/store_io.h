@@ -12,32 +12,37 @@
 #include "fs/core/store/backend_snapshot.h"
 #include "vfs/reply.h"
 
-/* A mount stores the times of a directory this long after it has changed an entry, at the latest,
- * while the cluster is healthy. */
+/* The longest delay between a mount's change of a directory entry and its update of that
+ * directory's times, while the cluster is healthy. */
 extern const unsigned directory_time_lag_ms;
 
 enum store_io_state {
     STORE_IO_WORKING,
     STORE_IO_NO_QUORUM,   /* several files in a row have timed out */
     STORE_IO_EXPIRED,     /* the snapshot that is being read is no longer kept */
-    STORE_IO_DISCONNECTED /* see store_io_is_stuck() */
+    STORE_IO_DISCONNECTED /* the connection to the node is lost; see store_io_is_stuck() */
 };
 
 struct store_io {
     struct remote *remote;
     struct vfs *vfs;
-    struct backend_snapshot snapshot; /* of store_io_open_at() */
-    struct overlay *overlay;          /* NULL, or see client/overlay/overlay.h */
+    /* Backend that reads a snapshot; only after store_io_open_at(). */
+    struct backend_snapshot snapshot;
+    /* Shows mirror targets as of their last complete snapshot (client/overlay/overlay.h); may be
+     * NULL. */
+    struct overlay *overlay;
     enum store_io_state state;
-    unsigned timeouts; /* since the last store_io_note_progress() */
+    unsigned timeouts; /* calls that have timed out since the last store_io_note_progress() */
 };
 
 /* Initializes `io` for blocking calls over `remote`. The calls use the snapshot that the remote is
  * set to now, or else the current files. */
 void store_io_open(struct store_io *io, struct remote *remote);
-/* Likewise, with strict quorums, and with changes that are durable when their calls succeed. */
+/* Like store_io_open(), with strict quorums, and with changes that are durable when their calls
+ * succeed. */
 void store_io_open_durable(struct store_io *io, struct remote *remote, enum vfs_quotas quotas);
-/* Reads a snapshot while the remote shows the present. `io` must not be moved. */
+/* Initializes `io` to read the snapshot at `at_us`, while `remote` itself stays on the current
+ * data. `io` must not be moved. */
 void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us);
 /* Closes `io`: waits for its background work, and frees its vfs and its overlay. No call may be in
  * progress. Returns false if the connection is lost. */

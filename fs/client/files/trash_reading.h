@@ -5,14 +5,15 @@
 #include "client/files/store_io.h"
 #include "tree/trash_list.h"
 
-/* Starts zeroed. The caller clears `reply`, from which the list borrows. */
+/* The list of trees in the trash, as read from the store. Starts zeroed. The caller clears `reply`,
+ * from which the list borrows. */
 struct trash_reading {
     struct reply reply;
     struct trash_list list;
 };
 
-/* Replaces `reading` by the list as `io` shows it. Returns 0 or a negative errno, with the cause in
- * reading->reply. */
+/* Reads the trash list through `io`, replacing the contents of `reading`. Returns 0 or a negative
+ * errno, with the cause in reading->reply. */
 int trash_reading_fetch(struct store_io *io, struct trash_reading *reading);
 
 #endif

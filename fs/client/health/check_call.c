@@ -16,15 +16,18 @@ struct call {
     struct remote *remote;
     bool owns_remote;
     struct check_report *report;
-    struct check_progress_reply reply;   /* its slices are valid only in the callback */
-    bool is_resumable;                   /* the node accepts polls on another connection */
-    struct stall age;                    /* of the call */
-    struct continue_check_request start; /* once it has been answered, with the first id */
-    bool has_checkpoints;                /* the node continues a check that it has lost */
-    uint64_t continued_s;                /* see check_continued_reply */
-    uint64_t farthest;                   /* pass and permille at which a check was lost */
+    /* The last reply; its slices are valid only in the callback. */
+    struct check_progress_reply reply;
+    bool is_resumable; /* true if the node accepts polls on another connection */
+    struct stall age;  /* measures the time since the call began */
+    /* The request that starts the check; after its reply, it has the first check's id. */
+    struct continue_check_request start;
+    bool has_checkpoints; /* true if the node can continue an interrupted check */
+    uint64_t continued_s; /* age of a check that continued from a checkpoint; otherwise 0 */
+    /* Furthest progress at which the node lost the check: pass << 32 | permille. */
+    uint64_t farthest;
     unsigned vain_restarts;
-    enum toystore_status refusal; /* of the last request */
+    enum toystore_status refusal; /* error status of the last request, or TOYSTORE_OK */
     bool answered, failed;
 };
 

@@ -1,4 +1,5 @@
-/* Runs a check (PROTOCOL 19) at the connected node, and waits for its result. */
+/* Runs a consistency check (protocol/checks.md#invariants) at the connected node, and waits for its
+ * result. */
 #ifndef TOYSTORE_FS_CLIENT_CHECK_CALL_H
 #define TOYSTORE_FS_CLIENT_CHECK_CALL_H
 
@@ -7,14 +8,16 @@
 
 struct check_report {
     struct arena arena;
-    struct check_summary summary; /* its `problem` also says why there is no result */
+    /* The check's totals; summary.problem also says why a check gave no result. */
+    struct check_summary summary;
     struct check_finding *findings;
     size_t finding_count;
-    /* Files without a name that a silent mount may still name. They are not among the findings. */
+    /* Files without a name, to which an unresponsive mount may still give one. They are not among
+     * the findings. */
     struct {
         size_t files;
-        uint64_t seconds;   /* until the last such mount has had its time to return */
-        struct slice mount; /* the name of one; may be empty */
+        uint64_t seconds; /* time left until the grace period of the last unresponsive mount ends */
+        struct slice mount; /* name of one of the unresponsive mounts; may be empty */
     } grace;
 };
 
@@ -24,7 +27,7 @@ struct check_report {
  * was lost meanwhile, a new connection, which the caller closes. */
 struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
                           bool continues, struct check_report *ret);
-/* Sets the report's `problem` to the loss of this connection, with its cause and remedy. */
+/* Sets report->summary.problem to a message that the connection was lost, with cause and remedy. */
 void check_report_lost(struct check_report *report, const struct remote *remote);
 void check_report_free(struct check_report *report);
 

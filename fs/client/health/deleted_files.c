@@ -17,7 +17,7 @@
 
 struct reading {
     struct arena arena;
-    struct slice value, extra; /* empty if there is no version, or more than one */
+    struct slice value, extra; /* the key's value and extra data; empty unless it has one version */
 };
 
 static void reading_on_result(void *arg, const struct toystore_result *result)

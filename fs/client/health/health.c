@@ -15,7 +15,8 @@
 enum {
     PATIENCE_MS = 5000,
     CLIENT_PATIENCE_MS = 1000,
-    SURVEYS_MS = 4000 /* for the node's surveys of the fault tolerance, beside a silent member */
+    /* Extra time for the node to compute the fault tolerance if a member is silent. */
+    SURVEYS_MS = 4000
 };
 
 /* Leaves the rest of a limited wait to the other steps. */

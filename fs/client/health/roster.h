@@ -6,15 +6,15 @@
 #include "client/client.h"
 
 struct roster_member {
-    char id[17], session[25]; /* in hexadecimal */
+    char id[17], session[25]; /* member id and session id, in hexadecimal */
     char name[300], address[300];
     bool is_storing;
-    bool is_former; /* it was unmounted, or has ended outside the ring */
+    bool is_former; /* true for a client that has left, or a stopped node outside the ring */
     enum toystore_member_state state;
 };
 
 struct roster {
-    char cluster[40]; /* its id; "" if the node is in none yet */
+    char cluster[40]; /* the cluster's id; "" if the node has not joined one yet */
     struct roster_member *members;
     size_t count;
 };

@@ -1,4 +1,4 @@
-/* round_call: see round_call.h. */
+/* Sends the request that begins or closes a repair round; see round_call.h. */
 #include "client/health/round_call.h"
 
 #include "client/connection/remote_priv.h"

@@ -14,11 +14,11 @@ enum { DEADLINE_MS = 10000, PENDING_WAIT_MS = 8000, PENDING_POLL_MS = 200, CLUST
 
 struct guard_check {
     struct store_client *client;
-    uint64_t at_us;     /* the snapshot that the caller reads */
-    struct store_io io; /* of the current files */
+    uint64_t at_us;     /* time of the snapshot that the caller reads; 0: none */
+    struct store_io io; /* reads the current files */
     struct loss_list losses;
-    const struct loss *found; /* the last one that stops the copy, or NULL */
-    const char *path;         /* see loss_may_explain() */
+    const struct loss *found; /* the latest loss that blocks the mirror or backup, or NULL */
+    const char *path;         /* the suspected lost path, or NULL; see loss_may_explain() */
 };
 
 static const struct removals no_removals = {.directory = ""};

@@ -24,8 +24,8 @@ int loss_guard_check_removals(struct store_client *client, const char *copy,
 
 /* Gets the id of the last acknowledged data loss, or 0 if none. Returns an exit status. */
 int loss_guard_last_acknowledged(struct store_client *client, const char *copy, uint64_t *ret_id);
-/* Sets *ret_may_explain if a loss that was acknowledged after the loss `id` may be the cause of one
- * of the removals. Call it after loss_guard_check_removals(). */
+/* Sets *ret_may_explain if a data loss that was acknowledged after loss `id` may be why one of the
+ * paths in `removals` is missing. Call it after loss_guard_check_removals(). */
 int loss_guard_check_acknowledged(struct store_client *client, const char *copy, uint64_t id,
                                   const struct removals *removals, bool *ret_may_explain);
 /* Sets *ret_is_outdated if a data loss acknowledged after loss `id` may have rolled files back. */

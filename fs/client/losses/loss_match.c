@@ -1,4 +1,4 @@
-/* loss_match: see loss_match.h. */
+/* Matches the paths of a data loss with those that a copy would remove; see loss_match.h. */
 #include "client/losses/loss_match.h"
 
 #include "client/spill.h"
@@ -9,8 +9,8 @@
 
 /* The paths and file names that occur both in a data loss and among a copy's removals. */
 struct overlap {
-    struct map paths; /* a set: the removed ones that are at or above a path of the loss */
-    struct map names; /* a set: the last components that both have */
+    struct map paths; /* set of the removed paths that are at or above a lost path */
+    struct map names; /* set of the base names common to lost and removed paths */
 };
 
 static struct slice last_component(const char *path)

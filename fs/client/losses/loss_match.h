@@ -12,12 +12,13 @@
 
 /* The paths that a mirror or incremental backup would remove. Set `directory`; zero the rest. */
 struct removals {
-    const char *directory; /* the clean path in the store that is copied; borrowed */
-    bool has_buckets;      /* versions of S3 objects may be removed too; they have no paths */
-    bool is_whole_copy;    /* an old copy is to be deleted, with whatever only it has */
+    const char *directory; /* clean path of the directory that is mirrored or backed up; borrowed */
+    bool has_buckets;      /* true if S3 object versions, which have no paths, may be removed too */
+    /* True if a whole old copy is to be deleted, including files that only it has. */
+    bool is_whole_copy;
 
-    /* Private. */
-    struct scratch_array paths; /* in the store; each follows its size */
+    /* The fields below are private. */
+    struct scratch_array paths; /* full paths in the store, each preceded by its size */
     uint64_t count;
     bool has_hard_link;
 };

@@ -1,5 +1,6 @@
 /* loss_pending: asks the members for losses that the cluster's record does not have yet
- * (PROTOCOL 18). Read the record afterwards, so that a loss that is delivered meanwhile is seen. */
+ * (protocol/losses.md#recording-a-loss). Read the record afterwards, so that a loss that is
+ * delivered meanwhile is seen. */
 #ifndef TOYSTORE_FS_CLIENT_LOSS_PENDING_H
 #define TOYSTORE_FS_CLIENT_LOSS_PENDING_H
 

@@ -17,10 +17,10 @@ struct record_call {
     const char *key;
     unsigned deadline_ms;
     struct loss_list *list;
-    struct toystore_op version; /* zero: there is no record */
+    struct toystore_op version; /* version of the record that was read; zero if there is none */
     enum toystore_status status;
-    const struct loss_list *added; /* for edit_add() */
-    uint64_t acknowledged_number;  /* for edit_acknowledge() */
+    const struct loss_list *added; /* the losses that edit_add() appends */
+    uint64_t acknowledged_number;  /* the last loss that edit_acknowledge() acknowledges */
 };
 
 static void call_on_read(void *arg, const struct toystore_result *result)

@@ -164,8 +164,8 @@ static bool may_be_loss(const struct reply *failed)
 
 struct chunk_search {
     const struct lost_files *lost;
-    int is_listed_file; /* -1: not looked up yet */
-    struct map keys;    /* a set: the chunks that may be lost */
+    int is_listed_file; /* 1 if the file is listed as lost, 0 if not, -1 before the lookup */
+    struct map keys;    /* set of the keys of chunks that may be lost */
 };
 
 static void note_chunk(void *arg, struct slice key)

@@ -1,6 +1,6 @@
 /* lost_files: decides whether a file is unreadable because of a loss that an administrator has
- * acknowledged (PROTOCOL 18). A backup or mirror then goes on without that file, as it does without
- * a version that a power cut has torn (rules/torn.h).
+ * acknowledged (protocol/losses.md#acknowledged-losses). A backup or mirror then goes on without
+ * that file, as it does without a version that a power cut has torn (rules/torn.h).
  *
  * That takes positive evidence from the cluster's lists. A file that is unreadable for any other
  * reason, or of which nothing can be found out, still fails the copy. */
@@ -12,9 +12,12 @@
 
 struct lost_files {
     struct store_client *client;
-    struct buf parts; /* see rules/lost_parts.h */
-    struct buf files; /* see rules/reported_ids.h; empty while a loss is unacknowledged */
-    struct buf torn;  /* sorted; see rules/torn.h */
+    /* Ids of chunks, pages and records acknowledged as lost (rules/lost_parts.h). */
+    struct buf parts;
+    /* Ids of the files reported as lost (rules/reported_ids.h); empty while any loss is
+     * unacknowledged. */
+    struct buf files;
+    struct buf torn; /* sorted ids of new files that a power cut left incomplete (rules/torn.h) */
 };
 
 /* Reads the cluster's lists of lost data, once no node is searching for torn files. No call may be
@@ -26,7 +29,8 @@ static inline bool lost_files_are_none(const struct lost_files *lost)
     return lost->parts.size + lost->files.size + lost->torn.size == 0;
 }
 
-/* Returns true if the file is torn in the snapshot or the present that `io` reads. */
+/* Returns true if a power cut has left `file` incomplete (torn), in the snapshot or the current
+ * data that `io` reads. */
 bool lost_files_have_torn(const struct lost_files *lost, struct store_io *io,
                           const struct toystore_op *file);
 /* Returns true if an open file is torn, or lacks a chunk or an extent page because of an

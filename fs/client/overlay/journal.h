@@ -10,15 +10,18 @@
 
 /* A file or directory that a mirror's receiver has staged, in its state on completion. */
 struct staged {
-    uint32_t entry; /* in the plan's tree */
+    uint32_t entry; /* the file's index in the tree that the mirror is building */
     struct toystore_op file, version;
-    uint64_t fingerprint; /* see ranges_fingerprint() */
+    uint64_t fingerprint; /* hash of the file's contents; see ranges_fingerprint() */
 };
 
 struct journal {
     uint32_t mirror, base_cut;
-    uint32_t cut; /* 0: only marks a return to base_cut, and journal_decode() rejects it */
-    struct scratch_rows staged; /* struct staged; zeroed, or from journal_new_staged() */
+    /* Id of the mirror snapshot being applied. 0 only marks a rollback to `base_cut`, and
+     * journal_decode() rejects it. */
+    uint32_t cut;
+    /* A struct staged for each staged file; zeroed, or from journal_new_staged(). */
+    struct scratch_rows staged;
 };
 
 struct scratch_rows journal_new_staged(struct scratch *scratch);

@@ -1,4 +1,4 @@
-/* See names.h. */
+/* Parses and formats the names of a mirror receiver's state files; see names.h. */
 #include "client/overlay/names.h"
 
 #include <inttypes.h>

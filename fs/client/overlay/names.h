@@ -5,16 +5,16 @@
 
 #include "vfs/mirror_name.h"
 
-#define NOTES_DIRECTORY "mirror" /* for vfs_hidden() */
+#define NOTES_DIRECTORY "mirror" /* hidden directory of the state files; see vfs_hidden() */
 
-#define NOTE_JOURNAL  "journal"  /* see journal.h */
-#define NOTE_DIGEST   "digest"   /* a cut and the version digest of its snapshot */
-#define NOTE_LOSSES   "losses"   /* see lost.h */
-#define NOTE_SOURCE   "source"   /* see struct source_record */
-#define NOTE_BUCKETS  "buckets"  /* a cut and its enum bucket_progress */
-#define NOTE_VERIFY   "verify"   /* while it exists, versions may have lost data */
-#define NOTE_REFUSALS "refusals" /* those of the last run; see buckets/refusals.h */
-#define NOTE_KEPT     "kept"     /* see kept_buckets.h */
+#define NOTE_JOURNAL  "journal"  /* the update in progress; see journal.h */
+#define NOTE_DIGEST   "digest"   /* a snapshot's id, and the digest of its files' versions */
+#define NOTE_LOSSES   "losses"   /* the last data loss that was checked; see lost.h */
+#define NOTE_SOURCE   "source"   /* the source's identity; see struct source_record */
+#define NOTE_BUCKETS  "buckets"  /* a snapshot's id, and its enum bucket_progress */
+#define NOTE_VERIFY   "verify"   /* exists while S3 object versions may have lost data */
+#define NOTE_REFUSALS "refusals" /* changes that object locks refused in the last run */
+#define NOTE_KEPT     "kept"     /* removed buckets that locks keep; see kept_buckets.h */
 
 /* Returns true if `name` is that of a mirror's state file of this `kind` (NOTE_*), and then sets
  * *ret_path to the hash of the receiving directory's path. */

@@ -1,4 +1,5 @@
-/* Shows a tree with the last confirmed cut in place of each receiver's directory.
+/* Shows a tree in which each directory that receives a mirror is replaced by its last completely
+ * received snapshot, called a *cut*.
  *
  * A receiver's directory is consistent only between runs, so backups and mirrors must not read it.
  * An overlay belongs to a store_io, and replaces such a directory by a *redirect*: its node in the
@@ -18,36 +19,37 @@
 
 #include "client/overlay/receivers.h"
 
-/* Gives `io` an overlay for the tree at `top`, with the cuts that are confirmed now, and holds them
- * until overlay_close(). Cuts that are newer than the snapshot `at_us` are not used, unless it is
- * 0.
- */
+/* Makes `io` read each mirror target in the tree at `top` from its last completely received
+ * snapshot, and holds those snapshots until overlay_close(). Snapshots newer than `at_us` are not
+ * used, unless it is 0. */
 void overlay_open(struct store_io *io, const char *top, uint64_t at_us);
 /* Like overlay_open() followed by overlay_stat_top(). Opens none if the top is unreadable, which
  * spares a command the further timeouts of an outage. */
 void overlay_open_top(struct store_io *io, const char *top, uint64_t at_us, struct reply *reply);
-/* Like overlay_open(), with given cuts, which the caller keeps from being released. */
+/* Like overlay_open(), with the given snapshots, which the caller keeps from being released. */
 void overlay_open_with(struct store_io *io, const char *top, const struct received_cuts *cuts);
-/* Frees the overlay of `io`, if any. No node of a redirect may be referenced any more. */
+/* Frees the overlay of `io`, if any. No node from its snapshots may still be referenced. */
 void overlay_close(struct store_io *io);
 
-/* Returns the failure that may have hidden a cut from the overlay, or NULL. */
+/* Returns the read error that may have kept the overlay from finding a mirror's snapshot, or
+ * NULL. */
 const struct reply *overlay_outage(const struct store_io *io);
-/* Lists the cuts that the tree is read from. */
+/* Lists the mirror snapshots from which the overlay of `io` reads parts of the tree. */
 void overlay_list_cuts(const struct store_io *io, struct received_cuts *ret);
-/* Prints which directories are read from cuts. */
+/* Prints which directories are read from a mirror's snapshot instead of directly. */
 void overlay_announce(const struct store_io *io);
 
-/* Completes the zeroed `reply` like vfs_stat() of the top. */
+/* Like vfs_stat() of the overlay's top directory, but blocks. `reply` must be zeroed. */
 void overlay_stat_top(struct store_io *io, struct reply *reply);
-/* Likewise for the top or a directory above it, by its path in the store. */
+/* Like overlay_stat_top(), for the top directory or one above it, by its path in the store. */
 void overlay_stat_path(struct store_io *io, const char *path, struct reply *reply);
-/* Corrects a completed page of vfs_list() for `directory`, whose path below the top is `path`. May
- * turn the page into an error. Does nothing if `io` has no overlay. */
+/* Applies the overlay to a completed page of vfs_list() for `directory`, whose path below the top
+ * is `path`. May turn the page into an error. Does nothing if `io` has no overlay. */
 void overlay_edit_page(struct store_io *io, struct vfs_node *directory, const char *path,
                        struct reply *page);
-/* Returns 0 for a node outside of the cuts, and otherwise a number for its cut. Two names are hard
- * links only if they have the same number, because each snapshot has its own version of a file. */
+/* Returns a number for the mirror snapshot from which `node` is read, or 0 if there is none. Two
+ * names are hard links only if they have the same number, because each snapshot has its own version
+ * of a file. */
 uint8_t overlay_part_of(const struct store_io *io, const struct vfs_node *node);
 
 #endif

@@ -21,7 +21,8 @@ static enum toystore_status ask_for_hold(struct redirect *redirect, enum snapsho
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     struct buf value = {0};
-    /* With a name, the hold outlasts the snapshot's own name (PROTOCOL 12). */
+    /* With a name, the hold outlasts the snapshot's own name
+     * (protocol/snapshot-expiry.md#holds). */
     struct toystore_request request = snapshot_request_of(
         &(struct snapshot_request){
             .action = action, .name = slice_str("cut"), .time_us = redirect->cut.time_us},

@@ -5,15 +5,17 @@
 #include "client/overlay/overlay.h"
 
 enum redirect_kind {
-    REDIRECT_CUT,     /* a receiver's directory in the snapshot of its cut */
-    REDIRECT_LIVE,    /* a receiver's directory itself, because its cut is too new */
-    REDIRECT_ANCESTOR /* missing from the cut around it; shows only the redirects below it */
+    REDIRECT_CUT,  /* a mirror target, read from its last completely received snapshot */
+    REDIRECT_LIVE, /* a mirror target, read directly because its received snapshot is too new */
+    /* A parent of a nested mirror target, missing from the enclosing mirror's snapshot; lists only
+     * the redirects below it. */
+    REDIRECT_ANCESTOR
 };
 
 struct redirect {
-    struct redirect *next; /* in the order of paths */
+    struct redirect *next; /* next redirect, in path order */
     enum redirect_kind kind;
-    char *path; /* from the root of the store */
+    char *path; /* the replaced directory's path from the root of the store */
     struct reply directory;
     /* Only for REDIRECT_CUT: */
     struct received_cut cut;
@@ -23,7 +25,8 @@ struct redirect {
 
 struct overlay {
     char *top;
-    struct receivers receivers; /* without the applications that a cut hides */
+    /* The mirror targets, without unfinished updates that a redirect hides. */
+    struct receivers receivers;
     struct redirect *redirects;
 };
 

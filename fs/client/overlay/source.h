@@ -8,18 +8,18 @@
 
 struct source {
     char cluster[65];
-    uint64_t directory; /* see source_directory_id(); 0: an older sender has not said */
+    uint64_t directory; /* hash of the source directory's FILEID; 0 if an older sender omitted it */
 };
 
 /* Returns a hash of a directory's FILEID, which is never 0. */
 uint64_t source_directory_id(const struct toystore_op *file);
-/* Returns a hash of the identity, which is never 0. */
+/* Returns a hash of a mirror source's cluster and directory, which is never 0. */
 uint64_t source_digest(const struct source *source);
 /* Returns true if the two are known to be different sources. */
 bool source_differs(const struct source *a, const struct source *b);
 
-/* Returns the value of --overwrite that lets `source` replace the receiver's cut `cut`; never 0.
- * It is useless for another source, and once the receiver has confirmed another cut. */
+/* Returns the --overwrite code that lets `source` replace the received snapshot with the id `cut`;
+ * never 0. It is not valid for another source, or once another snapshot has been received. */
 uint32_t overwrite_code(const struct source *source, uint32_t cut);
 /* Parses the value of --overwrite. Returns 0 if it is NULL or malformed. */
 uint32_t overwrite_code_parse(const char *text);
@@ -27,8 +27,10 @@ uint32_t overwrite_code_parse(const char *text);
 struct source_record {
     uint32_t mirror;
     struct source source;
-    uint32_t overwritten_cut; /* the user has allowed the source to replace it; 0: none */
-    /* The receiver's own directory, of which the names of its snapshots have only a hash. */
+    /* Id of the received snapshot that --overwrite lets this source replace; 0: none. */
+    uint32_t overwritten_cut;
+    /* Path of the mirror's target directory. The names of its snapshots contain only a hash of
+     * it. */
     char directory[TOYSTORE_KEY_SIZE_MAX + 1];
 };
 

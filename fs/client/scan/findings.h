@@ -5,7 +5,7 @@
 #include "client/scan/ranges.h"
 
 struct findings {
-    bool contents_differ; /* or the target of a symbolic link */
+    bool contents_differ; /* true if the data, or a symbolic link's target, differs */
     bool xattrs_differ;
 };
 

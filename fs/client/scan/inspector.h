@@ -6,7 +6,8 @@
 
 enum { INSPECTOR_CALLS_MAX = 32 };
 
-/* An iterator that opens the listed files ahead of use. Set the first two fields; zero the rest. */
+/* An iterator that opens the listed files ahead of use. Set `scanned` and `entries`; zero the
+ * rest. */
 struct inspector {
     struct scanned_tree *scanned;
     const struct entry_list *entries;

@@ -23,7 +23,8 @@ struct node_cache {
 struct node_source {
     struct vfs_node *top;
     uint32_t (*parent_of)(void *arg, uint32_t entry);
-    /* Blocks, and returns a new reference. It does not return after a failure. */
+    /* Looks up the directory `entry` in `parent`, blocking, and returns a new reference. Does not
+     * return after a failure. */
     struct vfs_node *(*look_up)(void *arg, struct vfs_node *parent, uint32_t entry);
     void *arg;
 };

@@ -11,8 +11,8 @@ enum { READ_SIZE = 1 << 20, BLOCK_SIZE = 4096 };
 
 enum relation {
     RELATION_SHARED,  /* both files have the range in the same chunk */
-    RELATION_UNKNOWN, /* both have data there */
-    RELATION_NEW      /* the old file has none */
+    RELATION_UNKNOWN, /* both files have data in the range, which must be read to compare it */
+    RELATION_NEW      /* the old file has no data in the range */
 };
 
 struct span {

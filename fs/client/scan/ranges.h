@@ -6,7 +6,7 @@
 
 #include "client/scan/scanned_tree.h"
 
-/* A file from vfs_inspect_open(). */
+/* A file of a scanned tree, opened with vfs_inspect_open(). */
 struct opened {
     struct scanned_tree *scanned;
     uint32_t entry;
@@ -17,8 +17,8 @@ struct opened {
  * to end the walk. */
 typedef bool range_fn(void *arg, uint64_t offset, uint64_t size, const uint8_t *bytes);
 /* Visits the data of `new` from `offset` on, in ascending order, and skips holes. old.reply may be
- * NULL. What cannot be read of `old` counts as different, except with DAMAGE_STOPS_COMPARISON.
- * Returns false if `visit` did. */
+ * NULL. Unreadable data of `old` counts as different, except with DAMAGE_STOPS_COMPARISON. Returns
+ * false if `visit` did. */
 bool ranges_walk(struct opened new, struct opened old, uint64_t offset, range_fn *visit, void *arg);
 /* Returns true if the files have the same size, data and holes. */
 bool ranges_are_equal(struct opened new, struct opened old);

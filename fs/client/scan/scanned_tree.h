@@ -16,38 +16,44 @@
 #include "tree/scratch_buf.h"
 #include "vfs/vfs_snapshots.h"
 
-/* What happens to a file that cannot be read although the cluster answers. */
+/* How to handle a file that cannot be read although the cluster answers. */
 enum scanned_tree_damage {
     DAMAGE_STOPS,
-    DAMAGE_STOPS_COMPARISON, /* stops even where the file could count as different (ranges.h) */
-    DAMAGE_RELEASES, /* stops, and the owner releases the snapshot, or later runs would fail too */
-    DAMAGE_HIDES     /* the scan leaves the file out; for a base, in which --forget leaves holes */
+    /* Exit, even if a comparison could count the file as different (ranges.h). */
+    DAMAGE_STOPS_COMPARISON,
+    /* Exit, and have the owner release the snapshot, or later runs would fail too. */
+    DAMAGE_RELEASES,
+    /* Omit the file from the scan; for a mirror's previous snapshot, from which `history --forget`
+     * may have erased files. */
+    DAMAGE_HIDES
 };
 
 struct scanned_tree {
-    struct store_client *client; /* NULL unless it is open */
+    struct store_client *client; /* the command's connection; NULL unless the tree is open */
     struct store_io io;
     enum scanned_tree_damage damage;
-    const char *directory; /* that the command works on; borrowed */
-    const char *path;      /* of the top, which may be another directory; borrowed */
-    struct vfs_node *top;  /* NULL until it has been found */
-    struct tree tree;      /* only the top until scanned_tree_scan() */
+    const char *directory; /* path of the directory that the command works on; borrowed */
+    const char *path;     /* path of the tree's root, which may differ from `directory`; borrowed */
+    struct vfs_node *top; /* the tree's root; NULL until it has been looked up */
+    struct tree tree;     /* table of all entries; has only the root until scanned_tree_scan() */
     /* The paths below the top of the corrupt files that the scan has hidden: as a set, and as a
      * list of strings in which directories precede their entries. */
     struct scratch_map corrupt;
     struct scratch_buf corrupt_paths;
 
-    /* For the caller to set. Each may be NULL. */
-    const struct lost_files *lost;         /* the scan hides these files like corrupt ones */
-    void (*on_siblings)(const char *path); /* runs for each scanned entry that has some */
-    /* Runs before a failed call stops the run while the cluster still answers. It may stop the run
+    /* The caller sets the next four fields. Each may be NULL. */
+    /* Files acknowledged as lost, which the scan omits like corrupt ones. */
+    const struct lost_files *lost;
+    /* Called for each scanned entry that has siblings (conflicting versions). */
+    void (*on_siblings)(const char *path);
+    /* Called before a failed call ends the process, unless the cluster is unreachable. It may exit
      * with a message of its own. */
     void (*on_failure)(struct scanned_tree *scanned, const char *path, const struct reply *reply);
     const void *owner;
 
-    /* Private. */
+    /* The fields below are private. */
     struct node_cache nodes;
-    struct scratch_map moves; /* entry -> its new parent and name */
+    struct scratch_map moves; /* entry of a renamed directory -> its new parent and name */
     struct tree_name names[NODE_CACHE_RESULTS];
     size_t name_count;
 };
@@ -115,7 +121,7 @@ void scanned_tree_stop_at_outage(const struct scanned_tree *scanned, const char 
                                  const struct reply *reply);
 [[noreturn]] void scanned_tree_stop(struct scanned_tree *scanned, const char *path,
                                     const struct reply *reply);
-/* Ends a walk on scanned->io, and stops the run if a failure has cut it short. */
+/* Ends a walk on scanned->io, and exits the process if a failure has cut the walk short. */
 void scanned_tree_end_walk(struct scanned_tree *scanned, struct walk *walk);
 /* Reads the target of the symbolic link `entry`, which has been inspected. The caller frees it. */
 char *scanned_tree_read_link(struct scanned_tree *scanned, uint32_t entry,

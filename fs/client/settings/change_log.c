@@ -1,4 +1,4 @@
-/* change_log: see change_log.h. */
+/* Adds a command's change to the log of administrative changes; see change_log.h. */
 #include "client/settings/change_log.h"
 
 #include "client/client.h"

@@ -1,5 +1,6 @@
-/* change_log: has the node add a command's change to the log of administrative changes (PROTOCOL
- * 21). Whatever becomes of that, the change goes ahead, and its exit status stays. */
+/* Has the node add a command's change to the log of administrative changes
+ * (protocol/admin-log.md#adding-an-entry). A failure to log neither stops the change nor alters its
+ * exit status. */
 #ifndef TOYSTORE_FS_CLIENT_CHANGE_LOG_H
 #define TOYSTORE_FS_CLIENT_CHANGE_LOG_H
 
@@ -13,14 +14,15 @@ struct logged_change {
     enum toystore_status refusal;
 };
 
-/* Describes a change in the past tense. Anybody who may run commands can read the text, so it must
- * not contain a secret. `topic` is one of those in toystore(1), and is borrowed. */
+/* Formats the log entry for a change; write it in the past tense. Every user of the commands can
+ * read the text, so it must not contain a secret. `topic` is one of those in toystore(1), and is
+ * borrowed. */
 __attribute__((format(printf, 2, 3))) struct logged_change change_describe(const char *topic,
                                                                            const char *format, ...);
 
-/* Announces the change, unless that has been done. Call it just before the request that makes the
- * change. If the command is killed from now on, the log lists the change with an unknown outcome.
- * `change` may be NULL, here and below. */
+/* Notifies the node's log that the change is about to be made, unless that has been done. Call it
+ * just before the request that makes the change. If the command is killed from now on, the log
+ * lists the change with an unknown outcome. `change` may be NULL, here and below. */
 void change_log_begin(struct remote *remote, struct logged_change *change);
 /* Reports the outcome of an announced change as an exit status, and waits at most two seconds for
  * the entry. Prints a warning if a change that was or may have been made is not in the log. Returns

@@ -14,9 +14,9 @@ enum { SCANS_MAX = 8 };
 struct tree_change {
     struct store_io io;
     const char *directory;
-    struct map exceptions; /* a set: the prefixes of directories with a setting of their own */
+    struct map exceptions; /* set of the key prefixes of directories with a setting of their own */
     bool on;
-    unsigned failures; /* each was printed */
+    unsigned failures; /* number of failures, each already printed */
 };
 
 static void note_failure(struct tree_change *change, const char *below, const struct reply *failure)

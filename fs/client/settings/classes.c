@@ -62,7 +62,7 @@ struct class_edit {
     const char *path;
     const struct directory *directory;
     bool removes;
-    uint8_t settings[CLASS_SETTINGS]; /* CLASS_INHERITED: leave it as it is */
+    uint8_t settings[CLASS_SETTINGS]; /* new values; CLASS_INHERITED leaves one unchanged */
 };
 
 /* Returns the index of the directory's storage class, or list->count. A removal also matches by

@@ -8,15 +8,15 @@
 
 struct stored_classes {
     enum toystore_status status;
-    struct toystore_op version; /* unset if there is no record */
+    struct toystore_op version; /* version of the record of classes; unset if there is none */
     struct blob *value;
-    struct class_list list; /* borrows from `value` */
+    struct class_list list; /* the decoded storage classes; borrows from `value` */
 };
 
 /* Reads all storage classes. Returns false after printing the cause and setting
  * client->exit_status. The caller frees *ret whatever the result. */
 bool stored_classes_read(struct store_client *client, struct stored_classes *ret);
-/* Likewise for another record in that format. */
+/* Like stored_classes_read(), for the list of classes that is stored at `key`. */
 bool stored_classes_read_from(struct store_client *client, const char *key,
                               struct stored_classes *ret);
 void stored_classes_free(struct stored_classes *stored);
@@ -25,7 +25,7 @@ bool cluster_has_classes(struct store_client *client);
 /* Sets a directory's storage class from the CLASS_SETTINGS values in `settings`, skipping those
  * that are CLASS_INHERITED. NULL removes the class. Returns an exit status. */
 int class_change(struct store_client *client, const char *path, const uint8_t *settings);
-/* Lists the storage class of the directory that `wanted` identifies, whatever its path is now. The
+/* Stores the storage class of the directory that `wanted` identifies, whatever its path is now. The
  * caller stores CLASS_SNAPSHOTS in the directories. Returns an exit status. */
 int class_set(struct store_client *client, const struct class_item *wanted);
 /* Prints that the directory has no class of its own, and returns EXIT_NO. */

@@ -13,8 +13,8 @@ enum { READ_DEADLINE_MS = 2000, PATIENCE_MS = 5000 };
 
 struct job_end {
     enum { JOB_FAILED, JOB_SUCCEEDED, JOB_FORGOTTEN } outcome;
-    struct job_failure failure; /* has a reason only if the job has failed */
-    json_t *failures;           /* the record; NULL: it cannot be read */
+    struct job_failure failure; /* the job's entry; it has a reason only if the job has failed */
+    json_t *failures;           /* the stored failures of all jobs; NULL if they cannot be read */
     bool is_malformed;
     struct toystore_op version;
 };

@@ -1,4 +1,4 @@
-/* The usage of a quota, as its counter reports it (PROTOCOL 15). */
+/* Fetches the usage of a quota from the node that counts it (protocol/quotas.md#the-usage). */
 #ifndef TOYSTORE_FS_CLIENT_QUOTA_USAGE_H
 #define TOYSTORE_FS_CLIENT_QUOTA_USAGE_H
 
@@ -11,8 +11,8 @@
 struct quota_usage {
     enum { USAGE_UNKNOWN, USAGE_FIRST_COUNT, USAGE_KNOWN } state;
     bool is_counting;
-    uint64_t bytes, files, age_ms; /* with USAGE_KNOWN */
-    char problem[240];             /* why the usage is unknown, or the last count has failed */
+    uint64_t bytes, files, age_ms; /* the usage and its age; valid only with USAGE_KNOWN */
+    char problem[240];             /* why the usage is unknown, or why the last count failed */
 };
 
 /* Asks the node that counts a quota for its usage; an older release gives USAGE_UNKNOWN. Returns

@@ -122,7 +122,7 @@ struct quota_edit {
     const char *path;
     const struct directory *directory;
     const struct quota_item *wanted;
-    struct op_id file; /* of the quota that the edit changes */
+    struct op_id file; /* FILEID of the directory whose quota changes */
     bool is_new;
 };
 

@@ -1,5 +1,6 @@
-/* Reads and changes the quotas (PROTOCOL 15). They are in one record of the cluster's settings,
- * which is changed by a conditional put. Mounts read that record and enforce the limits.
+/* Reads and changes the quotas (protocol/quotas.md#enforcement). They are in one record of the
+ * cluster's settings, which is changed by a conditional put. Mounts read that record and enforce
+ * the limits.
  *
  * Functions that return false have printed the cause and set client->exit_status. */
 #ifndef TOYSTORE_FS_CLIENT_QUOTAS_H
@@ -10,10 +11,10 @@
 
 enum { QUOTAS_MAX = 1000 };
 
-/* The record as it was read; items borrow from `value`. */
+/* The cluster's list of quotas, as read from the store. The items borrow from `value`. */
 struct stored_quotas {
     enum toystore_status status;
-    struct toystore_op op; /* its version; unset if there is no record */
+    struct toystore_op op; /* version of the record of quotas; unset if there is none */
     struct blob *value;
     struct quota_item items[QUOTAS_MAX + 1];
     size_t count;
@@ -22,7 +23,7 @@ struct stored_quotas {
 
 /* Reads all quotas with a quorum. The caller releases ret->value. */
 bool stored_quotas_read(struct store_client *client, struct stored_quotas *ret);
-/* Likewise for another record in that format. */
+/* Like stored_quotas_read(), for the list of quotas that is stored at `key`. */
 bool stored_quotas_read_from(struct store_client *client, const char *key,
                              struct stored_quotas *ret);
 /* Calls `each` for every quota. */

@@ -22,16 +22,18 @@ bool setting_update_logged(struct store_client *client, struct logged_change *lo
 
 struct setting_change {
     const char *key;
-    unsigned tries_max, deadline_ms; /* as in struct record_update */
-    struct logged_change *logged;    /* is begun before the first put; may be NULL */
+    /* Most puts to try, and the deadline of each (0: the default). */
+    unsigned tries_max, deadline_ms;
+    /* Entry for the administrative log, begun before the first put; may be NULL. */
+    struct logged_change *logged;
     setting_edit_fn *edit;
     void *arg;
 };
 
 enum setting_end {
-    SETTING_DECLINED,    /* `edit` has returned false */
+    SETTING_DECLINED,    /* the `edit` callback returned false, so no further put was sent */
     SETTING_ANSWERED,    /* *ret_status has the node's answer to the last put */
-    SETTING_DISCONNECTED /* the outcome of a put is unknown; see remote_error() */
+    SETTING_DISCONNECTED /* the connection was lost, so a put's outcome is unknown */
 };
 
 /* Like setting_update(), but leaves messages, the exit status and change_log_end() to the caller.

@@ -1,5 +1,5 @@
-/* Reads and changes the cluster's history settings (PROTOCOL 12) from the command line. Functions
- * that fail print the cause and set client->exit_status. */
+/* Reads and changes the cluster's history settings (protocol/snapshots.md#settings) from the
+ * command line. Functions that fail print the cause and set client->exit_status. */
 #ifndef TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
 #define TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
 
@@ -11,17 +11,19 @@
 struct purge_info_list;
 
 struct stored_settings {
-    struct history_settings settings; /* with their snapshots, also under protocol version 4 */
-    struct toystore_op version;       /* zero: the cluster has no record */
-    uint64_t wall_us, clock_us;       /* the cluster's wall clock and logical clock */
-    char delay[600]; /* why the node cannot list the last minute, with the remedy; or empty */
+    /* The history settings and their list of snapshots, even under protocol version 4. */
+    struct history_settings settings;
+    struct toystore_op version; /* version of the settings record; zero if the cluster has none */
+    uint64_t wall_us, clock_us; /* the cluster's wall clock and logical clock */
+    /* Why the node cannot list the last minute's snapshot, with the remedy; or empty. */
+    char delay[600];
 };
 
 /* Reads the history settings with a quorum, together with the cluster's clocks. Returns them
  * malloc()ed, or NULL after printing the cause. */
 struct stored_settings *settings_fetch(struct store_client *client);
-/* Changes the settings, or returns false after setting client->exit_status. May run several times.
- */
+/* Edits the history settings in `stored`, or returns false after setting client->exit_status. May
+ * be called several times. */
 typedef bool settings_change_fn(struct store_client *client, struct stored_settings *stored,
                                 void *arg);
 /* Reads the history settings, applies `change`, writes them back and notifies the storage nodes.

@@ -54,17 +54,19 @@ struct snapshots_report *snapshots_fetch(struct store_client *client)
 
 enum {
     POLL_MS = 250,
-    LATE_US = 10000000,     /* a minute is normally sealed 5 s after it */
-    OVERDUE_US = 120000000, /* the minute has passed, and has not been sealed for this long */
-    POLLS_MAX = 4 * 600     /* should the clock stand still */
+    LATE_US = 10000000,     /* a snapshot this old is late; one is normally sealed after 5 s */
+    OVERDUE_US = 120000000, /* a snapshot that is not sealed this long after its time is overdue */
+    POLLS_MAX = 4 * 600     /* bounds the wait if the cluster's clock stands still */
 };
 
 struct taken {
-    const char *name; /* of a named snapshot */
+    const char *name; /* the snapshot's name, if it has one */
     enum toystore_status status;
     uint64_t at_us;
-    bool yields_to_full_disk; /* the caller frees space, and would rather go on without it */
-    char why[600];            /* why it failed, or why it is delayed */
+    /* True if the caller frees space, and so does not wait for a snapshot that a full disk
+     * delays. */
+    bool yields_to_full_disk;
+    char why[600]; /* why the snapshot failed or is delayed */
 };
 
 static void take_on_result(void *arg, const struct toystore_result *result)

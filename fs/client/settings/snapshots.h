@@ -1,4 +1,4 @@
-/* Lists, takes and holds snapshots (PROTOCOL 12). */
+/* Lists, takes and holds snapshots (protocol/snapshots.md#definition). */
 #ifndef TOYSTORE_FS_CLIENT_SNAPSHOTS_H
 #define TOYSTORE_FS_CLIENT_SNAPSHOTS_H
 
@@ -7,7 +7,7 @@
 
 struct snapshots_report;
 
-enum { SNAPSHOT_TAKE_TIMEOUT_MS = 120000 }; /* for remote_be_patient() */
+enum { SNAPSHOT_TAKE_TIMEOUT_MS = 120000 }; /* how long the node may take to create a snapshot */
 
 /* Fetches the list of snapshots from the node; the caller frees it with report_free(). On failure,
  * or if history is off, returns NULL after printing the cause and setting client->exit_status. */

@@ -6,9 +6,9 @@
 #include "client/client.h"
 
 struct stripe {
-    unsigned data; /* shards; 0: no stripe is set */
+    unsigned data; /* data shards per stripe; 0 if no erasure coding is set */
     unsigned copies, write_quorum, members;
-    unsigned places; /* replicas of each key */
+    unsigned places; /* replicas that each key really has; `copies`, if there are enough nodes */
     bool has_zones;
 };
 

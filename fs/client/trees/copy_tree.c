@@ -19,16 +19,16 @@
 struct copier {
     struct store_client *client;
     struct tree_copy *copy;
-    uint64_t at_us; /* 0: the source is the current files */
+    uint64_t at_us; /* time of the snapshot to copy from; 0: the current files */
     bool may_lack_files;
     struct store_io source, target;
-    struct stat checked;    /* the source, before the snapshot */
-    struct reply directory; /* of the target */
+    struct stat checked;    /* the source's attributes, read before the snapshot was taken */
+    struct reply directory; /* lookup of the target's parent directory */
     struct progress progress;
-    struct census census; /* of a directory that is copied from the current files */
+    struct census census; /* list of the source's files, to detect those that a live copy misses */
     bool has_census;
-    struct copying *cloned; /* it waits for the second census */
-    bool is_woken;          /* the copy is cloned, or has ended */
+    struct copying *cloned; /* the finished copy, while it waits for the check for missed files */
+    bool is_woken;          /* true once the copy has cloned all files, or has ended */
     int status;
 };
 

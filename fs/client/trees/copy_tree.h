@@ -6,9 +6,9 @@
 #include "tree/clone.h"
 
 struct tree_copy {
-    const char *source, *target; /* normalized keys */
-    bool is_recursive;           /* else a directory is refused */
-    struct clone_totals totals;  /* the result */
+    const char *source, *target; /* the two paths in the store, as normalized keys */
+    bool is_recursive;           /* false if a directory as the source is an error */
+    struct clone_totals totals;  /* output: the totals of what was copied */
 };
 
 /* Copies a tree from the snapshot that client->remote has selected, or else from a new one; with

@@ -6,8 +6,9 @@
 #include "client/overlay/receivers.h"
 
 bool mirror_is_at_or_above(const char *path, uint32_t hash);
-/* Earlier releases record no path, so the tree is then searched. A failure becomes the outage of
- * `receivers`. */
+/* Returns true if the mirror directory whose path has this `hash` is at or below `path`. Searches
+ * the tree if an earlier release has recorded no path. A failed read is stored in
+ * receivers->outage. */
 bool mirror_is_at_or_below(struct receivers *receivers, const char *path, uint32_t hash);
 
 /* Checks that no receiver was moving files at, above or below the directory `top`, as `io` shows

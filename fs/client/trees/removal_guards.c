@@ -67,10 +67,11 @@ int removal_check_mirrors(struct store_client *client, struct store_io *io, cons
 
 /* The buckets that have settings, less those that were found at the top level. */
 struct bucket_search {
-    struct map nested; /* by the name of the settings' record */
+    /* Set of the buckets not found at the top level, by their settings record's name. */
+    struct map nested;
     bool lists_root;
     enum toystore_status status;
-    uint64_t after; /* 0: the listing has ended */
+    uint64_t after; /* cookie at which the listing continues; 0 once it has ended */
 };
 
 static void search_on_listed(void *arg, const struct toystore_result *result)

@@ -6,12 +6,12 @@
 
 #include "client/files/store_io.h"
 
-/* Refuses a tree that has a mirror's directory, or is in a receiver. `path` has no symbolic links.
- */
+/* Refuses to remove a tree that contains a mirror's directory, or lies inside a mirror's target.
+ * `path` has no symbolic links. */
 int removal_check_mirrors(struct store_client *client, struct store_io *io, const char *path,
                           const char *shown);
-/* Refuses a tree with an S3 bucket that has object versions below its `top`. Reads the tree only if
- * the store has bucket settings for a directory that is not at the top level. */
+/* Refuses to remove a tree with an S3 bucket that has object versions below its `top`. Reads the
+ * tree only if the store has bucket settings for a directory that is not at the top level. */
 int removal_check_buckets(struct store_io *io, struct vfs_node *top, const char *shown);
 
 #endif

@@ -31,15 +31,15 @@ struct remover {
     struct tree_removal *removal;
     struct store_io io;
     struct reply parent, found;
-    struct vfs_path entry;   /* in `parent` */
-    char *path;              /* without symbolic links */
-    struct toystore_op file; /* its FILEID at the first check */
+    struct vfs_path entry;   /* the tree's name in the directory `parent` */
+    char *path;              /* the tree's path, with symbolic links resolved */
+    struct toystore_op file; /* the tree's FILEID at the first check */
     struct undo_snapshot undo;
-    struct toystore_op undo_version; /* of the entry in that snapshot */
-    char *short_node;                /* see find_short_node() */
+    struct toystore_op undo_version; /* version of the tree's entry in the undo snapshot */
+    char *short_node; /* name of a node that expires snapshots for lack of space, or NULL */
     uint64_t id;
     struct progress progress;
-    struct reply freeing; /* its outcome */
+    struct reply freeing; /* outcome of freeing the tree's space */
     bool has_rescued;
 };
 
@@ -114,12 +114,12 @@ static int check_tree(struct remover *remover)
  * snapshot that has expired already, as on a full disk, is a lasting obstacle. */
 static int check_snapshot(struct remover *remover)
 {
-    struct store_io past;
+    struct store_io snapshot;
     struct reply found = {0};
-    store_io_open_at(&past, remover->client->remote, remover->undo.time_us);
-    vfs_stat(past.vfs, (struct vfs_path){.text = remover->path}, reply_store, &found);
-    int error = store_io_wait(&past, &found), status = EXIT_DONE;
-    if (past.state == STORE_IO_EXPIRED)
+    store_io_open_at(&snapshot, remover->client->remote, remover->undo.time_us);
+    vfs_stat(snapshot.vfs, (struct vfs_path){.text = remover->path}, reply_store, &found);
+    int error = store_io_wait(&snapshot, &found), status = EXIT_DONE;
+    if (snapshot.state == STORE_IO_EXPIRED)
         remover->undo = (struct undo_snapshot){.why = "it has expired at once"};
     else if (error < 0 && error != -ENOENT && error != -ENOTDIR)
         status = fail(remover, &found);
@@ -127,7 +127,7 @@ static int check_snapshot(struct remover *remover)
         status = refuse_replaced(remover);
     remover->undo_version = found.version;
     reply_clear(&found);
-    store_io_close(&past);
+    store_io_close(&snapshot);
     return status;
 }
 

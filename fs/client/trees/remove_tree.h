@@ -6,13 +6,13 @@
 #include "rules/history_settings.h"
 
 struct tree_removal {
-    const char *path; /* a normalized key */
+    const char *path; /* the tree to remove, as a normalized key */
     bool takes_snapshot, waits;
 
-    /* Results. */
-    bool is_removed;               /* the name is gone */
-    char undo[SNAPSHOT_TEXT_SIZE]; /* the time of the snapshot, or empty */
-    uint64_t freed;                /* names that this process has deleted */
+    /* The fields below are results. */
+    bool is_removed;               /* true once the path no longer exists */
+    char undo[SNAPSHOT_TEXT_SIZE]; /* time of the snapshot that can undo the removal, or empty */
+    uint64_t freed;                /* number of names that this process has deleted */
 };
 
 /* Removes the tree at removal->path. Prints failures and how to undo it. Returns an exit status. */

@@ -45,7 +45,7 @@ static bool clone_on_failure(void *arg, const char *path, mode_t kind, const str
     (void)kind;
     revival->outages += reply_is_outage(failure);
     if (failure->status == TOYSTORE_EXPIRED && !revival->is_retry)
-        revival->past.state = STORE_IO_EXPIRED;
+        revival->snapshot.state = STORE_IO_EXPIRED;
     else if (revival->outages == OUTAGES_MAX)
         store_io_give_up(&revival->present);
     if (revival_has_failed(revival))
@@ -182,7 +182,7 @@ static bool clone_await(struct revival *revival)
         directory.path = whole;
         revival_settle(revival, &directory);
         free(whole);
-        if (revival->past.state == STORE_IO_DISCONNECTED)
+        if (revival->snapshot.state == STORE_IO_DISCONNECTED)
             return false;
         if (revival->present.state != STORE_IO_DISCONNECTED)
             clone_directory_continue(held);
@@ -209,7 +209,7 @@ void revival_clone(struct revival *revival, struct store_io *io, const char *bel
                                         .done = clone_on_done,
                                         .arg = revival});
     if (!clone_await(revival))
-        revival->past.state = revival->present.state = io->state = STORE_IO_DISCONNECTED;
+        revival->snapshot.state = revival->present.state = io->state = STORE_IO_DISCONNECTED;
     progress_end(&revival->progress);
     revival->below = "";
     free(path);
@@ -243,7 +243,7 @@ static int conclude(const struct revival *revival)
     const char *path = *wanted->path != '\0' ? wanted->path : "/";
     if (revival_has_failed(revival)) {
         const struct store_io *io =
-            store_io_failed(&revival->past) ? &revival->past : &revival->present;
+            store_io_failed(&revival->snapshot) ? &revival->snapshot : &revival->present;
         if (store_io_failed(io))
             store_io_explain(io, "undelete");
         client_say("%s: a part is restored, and the number of missing files is unknown; to restore "
@@ -271,7 +271,7 @@ static int revive(struct revival *revival)
     if (parent != NULL && revival->wanted->expects_names)
         revival_find_survivors(revival, parent);
     if (parent != NULL && !revival_has_failed(revival)) {
-        revival_clone(revival, &revival->past, "", parent);
+        revival_clone(revival, &revival->snapshot, "", parent);
         revival_retry_lost_files(revival);
     }
     revival_close_ancestors(revival);
@@ -288,17 +288,18 @@ static int find_in_snapshot(struct revival *revival)
 {
     const char *path = revival->wanted->path;
     struct reply reply = {0};
-    vfs_stat(revival->past.vfs, undelete_source_path(&revival->source, path), reply_store, &reply);
-    int error = store_io_wait(&revival->past, &reply);
+    vfs_stat(revival->snapshot.vfs, undelete_source_path(&revival->source, path), reply_store,
+             &reply);
+    int error = store_io_wait(&revival->snapshot, &reply);
     int status = error == 0 ? EXIT_DONE : reply_is_outage(&reply) ? EXIT_NO_QUORUM : EXIT_NO;
-    if (store_io_failed(&revival->past))
-        status = store_io_explain(&revival->past, "undelete");
+    if (store_io_failed(&revival->snapshot))
+        status = store_io_explain(&revival->snapshot, "undelete");
     else if (error == -ENOENT || error == -ENOTDIR)
         report_path(path, "not found in that snapshot; `toystore history PATH` lists its versions");
     else if (error < 0)
         report_path(path, reply.why);
     else if (S_ISDIR(reply.attr.st_mode) && revival->source.top == NULL) /* rm -r refuses mirrors */
-        revival->failures += mirror_require_settled(&revival->past, reply.node) != EXIT_DONE;
+        revival->failures += mirror_require_settled(&revival->snapshot, reply.node) != EXIT_DONE;
     if (error == 0 && revival->source.may_be_outdated)
         report_path(path, "warning: any changes from this snapshot until the removal are missing, "
                           "because toystore rm -r could not keep a second snapshot");
@@ -309,8 +310,8 @@ static int find_in_snapshot(struct revival *revival)
 int undelete_tree(struct store_client *client, const struct undeletion *undeletion)
 {
     struct revival *revival = base_alloc(sizeof *revival);
-    int status = undelete_source_open(client, undeletion->at_us, undeletion->path, &revival->past,
-                                      &revival->source);
+    int status = undelete_source_open(client, undeletion->at_us, undeletion->path,
+                                      &revival->snapshot, &revival->source);
     if (status != EXIT_DONE) {
         free(revival);
         return status;
@@ -331,8 +332,8 @@ int undelete_tree(struct store_client *client, const struct undeletion *undeleti
     for (size_t i = 0; i < ARRAY_COUNT(revival->casualties); i++)
         sorter_clear(&revival->casualties[i]);
     scratch_map_free(&revival->links);
-    if (revival->past.state != STORE_IO_DISCONNECTED && store_io_close(&revival->present))
-        store_io_close(&revival->past);
+    if (revival->snapshot.state != STORE_IO_DISCONNECTED && store_io_close(&revival->present))
+        store_io_close(&revival->snapshot);
     free(revival);
     return status;
 }

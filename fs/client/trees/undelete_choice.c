@@ -46,8 +46,8 @@ static int has_path(struct remote *remote, const struct snapshot_info *snapshot,
 struct side {
     struct store_io io;
     struct walk walk;
-    const struct walk_step *step; /* NULL at the end */
-    uint64_t unreadable;          /* entries and listings that the steps have left out */
+    const struct walk_step *step; /* the walk's current step; NULL at the end */
+    uint64_t unreadable;          /* number of entries and listings that the walk could not read */
 };
 
 static void side_advance(struct side *side)
@@ -80,7 +80,7 @@ static int side_close(struct side *side, const char *path, int status)
 
 struct name_changes {
     bool has_lost, has_added;
-    bool is_incomplete; /* some names could not be read, so more may have been lost */
+    bool is_incomplete; /* true if some names were unreadable, so more may be missing */
 };
 
 /* Compares the names below `path`. A name that `newer` cannot read is not taken for a lost one.
@@ -124,7 +124,7 @@ static bool is_undo_of(const struct history_settings *settings,
 /* The last `toystore rm -r` of the path. */
 struct last_removal {
     const struct snapshot_info *undo;
-    uint64_t trash_time_us; /* 0 unless its trash snapshot has the path */
+    uint64_t trash_time_us; /* time of the snapshot that has the path in the trash; 0: none */
 };
 
 static int find_last_removal(struct store_client *client, const struct history_settings *settings,

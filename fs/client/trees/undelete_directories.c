@@ -143,7 +143,7 @@ void revival_settle(struct revival *revival, const struct clone_directory *direc
     if (!is_last || !may_be_bucket(directory->path, directory) || revival_has_failed(revival))
         return;
     progress_end(&revival->progress);
-    revival->failures += !revival->wanted->restore_bucket(revival->wanted, &revival->past,
+    revival->failures += !revival->wanted->restore_bucket(revival->wanted, &revival->snapshot,
                                                           &revival->present, directory);
 }
 
@@ -188,9 +188,9 @@ static bool ancestor_open(struct revival *revival, struct ancestor *ancestor,
     } else if (!clone_is_unfinished(&found.attr)) {
         ancestor->node = vfs_node_ref(found.node);
     } else {
-        vfs_inspect(revival->past.vfs, undelete_source_path(&revival->source, ancestor->path),
+        vfs_inspect(revival->snapshot.vfs, undelete_source_path(&revival->source, ancestor->path),
                     reply_store, &ancestor->source);
-        if (store_io_wait(&revival->past, &ancestor->source) < 0) {
+        if (store_io_wait(&revival->snapshot, &ancestor->source) < 0) {
             revival_fail(revival, ancestor->path, &ancestor->source);
         } else {
             ancestor->node = vfs_node_ref(found.node);

@@ -10,7 +10,7 @@
 /* One name of a file, as far as a comparison needs it. */
 struct sample {
     struct reply reply;
-    struct hash128 fingerprint, stamp; /* of a regular file */
+    struct hash128 fingerprint, stamp; /* set only for a regular file */
 };
 
 static void sample_on_inspected(void *arg, const struct vfs_result *result)
@@ -35,9 +35,9 @@ static bool has_succeeded(struct revival *revival, struct store_io *io, struct r
 static bool have_same_target(struct revival *revival, struct vfs_node *old, struct vfs_node *now)
 {
     struct reply targets[2] = {0};
-    vfs_readlink(revival->past.vfs, (struct vfs_path){.at = old}, reply_store, &targets[0]);
+    vfs_readlink(revival->snapshot.vfs, (struct vfs_path){.at = old}, reply_store, &targets[0]);
     vfs_readlink(revival->present.vfs, (struct vfs_path){.at = now}, reply_store, &targets[1]);
-    bool is_read = has_succeeded(revival, &revival->past, &targets[0]);
+    bool is_read = has_succeeded(revival, &revival->snapshot, &targets[0]);
     bool is_same = has_succeeded(revival, &revival->present, &targets[1]) && is_read &&
                    strcmp(targets[0].text, targets[1].text) == 0;
     reply_clear(&targets[0]);
@@ -74,11 +74,11 @@ static bool is_unchanged(struct revival *revival, const struct sample *old,
 static void examine_file(struct revival *revival, const struct walk_step *step)
 {
     struct sample old = {0}, now = {0};
-    vfs_inspect(revival->past.vfs, walk_path_of(step), sample_on_inspected, &old);
+    vfs_inspect(revival->snapshot.vfs, walk_path_of(step), sample_on_inspected, &old);
     vfs_inspect(revival->present.vfs,
                 (struct vfs_path){.at = step->parent_data, .text = step->entry->name},
                 sample_on_inspected, &now);
-    bool is_read = has_succeeded(revival, &revival->past, &old.reply);
+    bool is_read = has_succeeded(revival, &revival->snapshot, &old.reply);
     if (has_succeeded(revival, &revival->present, &now.reply) && is_read &&
         is_unchanged(revival, &old, &now))
         clone_links_add(&revival->links, &old.reply.attr, now.reply.node);
@@ -106,7 +106,7 @@ void revival_find_survivors(struct revival *revival, struct vfs_node *parent)
     revival->top = find_directory(revival, (struct vfs_path){parent, path_last_name(path), 0});
     if (revival->top == NULL)
         return;
-    walk_begin(&walk, &revival->past, undelete_source_path(&revival->source, path),
+    walk_begin(&walk, &revival->snapshot, undelete_source_path(&revival->source, path),
                (struct walk_options){.detail = VFS_LIST_BRIEF});
     while (revival->present.state != STORE_IO_DISCONNECTED && (step = walk_next(&walk)) != NULL) {
         const struct stat *attr = &step->entry->attr;
@@ -126,6 +126,6 @@ void revival_find_survivors(struct revival *revival, struct vfs_node *parent)
             walker_stop(walk.walker);
     }
     if (revival->present.state == STORE_IO_DISCONNECTED)
-        revival->past.state = STORE_IO_DISCONNECTED;
+        revival->snapshot.state = STORE_IO_DISCONNECTED;
     walk_end(&walk);
 }

@@ -149,13 +149,13 @@ void revival_retry_lost_files(struct revival *revival)
         bool is_trash = revival->source.top != NULL && snapshot->us == revival->source.time_us;
         if (snapshot->us > revival->wanted->at_us && !is_trash)
             continue;
-        struct store_io own, *io = is_trash ? &revival->past : &own;
+        struct store_io own, *io = is_trash ? &revival->snapshot : &own;
         if (!is_trash)
-            store_io_open_at(io, revival->past.remote, snapshot->us);
+            store_io_open_at(io, revival->snapshot.remote, snapshot->us);
         goes_on = try_snapshot(revival, io, snapshot->time, &revival->casualties[turn],
                                &revival->casualties[1 - turn]);
         if (!is_trash && !store_io_close(io))
-            revival->past.state = revival->present.state = STORE_IO_DISCONNECTED;
+            revival->snapshot.state = revival->present.state = STORE_IO_DISCONNECTED;
         turn = 1 - turn;
     }
 }

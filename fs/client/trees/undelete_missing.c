@@ -19,7 +19,8 @@ enum { PRESENT = -1 }; /* in place of a snapshot's index */
 
 struct tally {
     const char *path;
-    struct scratch_map holders; /* "/" and a path -> the index of its last holder, as int64_t */
+    /* "/" and a path -> int64_t index of the last walked snapshot that has the path. */
+    struct scratch_map holders;
     struct buf key;
     /* The oldest snapshot so far that was read completely. A name that a later walk has seen counts
      * as one of the next snapshot, because the snapshots in between may have it. */

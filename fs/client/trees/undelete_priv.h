@@ -11,98 +11,105 @@
 #include "client/trees/undelete_source.h"
 
 struct name_counts {
-    uint64_t files, directories; /* a file is a name of any kind but a directory */
+    uint64_t files, directories; /* `files` counts every entry that is not a directory */
 };
 
-/* A regular file that has failed. Its key in a sorter is its path below the tree. */
+/* A regular file that could not be restored. Its key in a sorter is its path within the tree. */
 struct casualty {
-    struct toystore_op directory;    /* the FILEID of the directory that lacks it */
-    struct toystore_op lost_version; /* the last one that was found to be lost, or none */
+    struct toystore_op directory;    /* FILEID of the directory to restore the file into */
+    struct toystore_op lost_version; /* the last version of the file found to be lost; zero: none */
 };
 
-/* A directory above the path. */
+/* A directory above the path that is being restored. */
 struct ancestor {
     char *path;
-    struct vfs_node *node; /* in the present */
-    struct reply source;   /* in the snapshot; read only if the directory is unfinished */
+    struct vfs_node *node; /* the directory in the current tree */
+    struct reply source; /* the directory in the snapshot; read only if its restore is unfinished */
 };
 
 struct revival {
     struct store_client *client;
     const struct undeletion *wanted;
-    struct store_io past, present;
-    struct undelete_source source; /* in `past` */
+    struct store_io snapshot, present;
+    struct undelete_source source; /* location of the tree in the snapshot */
     bool may_lack_files;
     struct scratch_map links;
     struct sorter casualties[2];
 
-    /* The quotas and classes that the directories of the snapshot had last. */
+    /* The next fields hold the last quotas and storage classes of the snapshot's directories. */
     bool knows_settings;
     struct stored_quotas quotas, removed_quotas;
     struct stored_classes classes, removed_classes;
-    struct map quota_of, class_of; /* FILEID -> item */
+    struct map quota_of, class_of; /* a directory's FILEID -> its quota or storage class */
 
-    struct ancestor *ancestors; /* the root first */
+    struct ancestor *ancestors; /* the directories above the restored path, the root first */
     size_t ancestor_count;
-    struct vfs_node *top; /* the path in the present, if that is a directory */
+    struct vfs_node *top; /* the restored path in the current tree, if it is a directory */
 
     struct clone_totals totals;
     struct progress progress;
     struct name_counts restored, left_out;
-    bool has_uncounted; /* an unknown number of further names may be left out */
-    unsigned failures;  /* each was printed */
-    unsigned outages;   /* in a row */
+    bool has_uncounted; /* true if names beyond those in `left_out` may not have been restored */
+    unsigned failures;  /* number of failures, each already printed */
+    unsigned outages;   /* consecutive failures that indicate a cluster outage */
 
-    /* The clone in progress. */
-    const char *below; /* its top, below the tree */
-    struct list held;  /* of struct clone_directory */
+    /* The fields below describe the clone in progress. */
+    const char *below; /* path of the clone's root, relative to the restored tree */
+    struct list held;  /* struct clone_directory items that wait for their settings */
     bool is_retry, is_done, is_woken;
 };
 
-/* Returns true if the revival must stop, after an outage or a signal. */
+/* Returns true if the undelete must stop, after an outage or a signal. */
 static inline bool revival_has_failed(const struct revival *revival)
 {
-    return store_io_failed(&revival->past) || store_io_failed(&revival->present) ||
+    return store_io_failed(&revival->snapshot) || store_io_failed(&revival->present) ||
            interrupt_is_pending();
 }
 
-/* Returns the address of a path in `io`, which is revival->past or an earlier snapshot. */
+/* Returns the vfs path for reading `path` through `io`, which is revival->snapshot or an earlier
+ * snapshot. */
 static inline struct vfs_path revival_source(const struct revival *revival,
                                              const struct store_io *io, const char *path)
 {
-    return io == &revival->past ? undelete_source_path(&revival->source, path)
-                                : (struct vfs_path){.text = path};
+    return io == &revival->snapshot ? undelete_source_path(&revival->source, path)
+                                    : (struct vfs_path){.text = path};
 }
 
 /* ---- undelete.c ---- */
-/* Copies the entry `below` the tree from the snapshot `io` into `directory`. */
+/* Copies the entry at `below`, a path within the restored tree, from snapshot `io` into
+ * `directory`. */
 void revival_clone(struct revival *revival, struct store_io *io, const char *below,
                    struct vfs_node *directory);
-/* Prints and counts a failure at `path`. If it shows an outage, the revival fails. */
+/* Prints and counts a failure at `path`. If it shows an outage, the undelete stops. */
 void revival_fail(struct revival *revival, const char *path, const struct reply *failure);
 
 /* ---- undelete_directories.c ---- */
-/* Reads the quotas and classes. A failure counts only if a directory is restored. */
+/* Reads the cluster's quotas and storage classes. A failure counts only if a directory is
+ * restored. */
 void revival_read_settings(struct revival *revival);
 void revival_free_settings(struct revival *revival);
-/* Returns true if the directory, whose path in the store is `path`, needs revival_settle(). */
+/* Returns true if the directory at `path` in the store has settings for revival_settle() to
+ * restore. */
 bool revival_has_settings(const struct revival *revival, const char *path,
                           const struct clone_directory *directory);
-/* Restores those settings of the directory that belong to its stage. Its path is the whole one. */
+/* Restores a new directory's storage class, or in the stage CLONE_BEFORE_ATTRIBUTES its quota and
+ * S3 settings. directory->path must be the full path in the store. */
 void revival_settle(struct revival *revival, const struct clone_directory *directory);
-/* Finds the directories above the path, and creates the missing ones as unfinished. Returns the
- * last, or NULL after a failure. */
+/* Looks up the directories above the restored path, and creates the missing ones, marked as
+ * unfinished. Returns the path's parent, or NULL after a failure. */
 struct vfs_node *revival_open_ancestors(struct revival *revival);
-/* Finishes the unfinished ancestors, unless the revival has failed, and frees all of them. */
+/* Completes the unfinished directories above the restored path, unless the undelete has failed, and
+ * frees revival->ancestors. */
 void revival_close_ancestors(struct revival *revival);
 
 /* ---- undelete_links.c ---- */
-/* Adds to revival->links the files of the tree that still have one of their several names in it,
- * and are as the snapshot has them. `parent` is the last ancestor. */
+/* Adds to revival->links the hard-linked files that still have a name in the tree and are unchanged
+ * since the snapshot, so that their missing names are linked, not copied. `parent` is the restored
+ * path's parent. */
 void revival_find_survivors(struct revival *revival, struct vfs_node *parent);
 
 /* ---- undelete_lost.c ---- */
-/* Tries the casualties in earlier snapshots. */
+/* Tries to restore from earlier snapshots the regular files that could not be restored. */
 void revival_retry_lost_files(struct revival *revival);
 
 #endif

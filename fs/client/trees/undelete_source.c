@@ -16,8 +16,8 @@ struct search {
     struct store_client *client;
     const char *path;
     size_t top_path_size;
-    struct toystore_op top_file; /* in the undo snapshot */
-    struct reply call;           /* the last one */
+    struct toystore_op top_file; /* FILEID of the removed tree in the undo snapshot */
+    struct reply call;           /* result of the last vfs call */
     struct trash_snapshot_status status;
 };
 

@@ -10,10 +10,13 @@
 #include "rules/history_settings.h"
 
 struct undelete_source {
-    uint64_t time_us;     /* of the snapshot that is read */
-    struct vfs_node *top; /* the removed tree in the trash of that snapshot, or NULL */
-    size_t top_path_size; /* of its former path */
-    bool may_be_outdated; /* the removal has missed its trash snapshot */
+    uint64_t time_us; /* time of the snapshot that is read */
+    /* The removed tree in that snapshot's trash; NULL if it is read at its own path. */
+    struct vfs_node *top;
+    size_t top_path_size; /* length of the path that the tree had before its removal */
+    /* True if `rm -r` failed to snapshot the tree in the trash, so its last changes may be
+     * missing. */
+    bool may_be_outdated;
 };
 
 /* Returns the size of the longest prefix of `path` for whose removal `toystore rm -r` has taken the
@@ -27,7 +30,8 @@ size_t undelete_removed_prefix(const struct history_settings *settings, uint64_t
 int undelete_source_open(struct store_client *client, uint64_t time_us, const char *path,
                          struct store_io *io, struct undelete_source *ret);
 
-/* Returns the address in the source of `path`, which is at, below or above the opened path. */
+/* Returns the vfs path for reading `path` from `source`. `path` is at, below or above the one given
+ * to undelete_source_open(). */
 struct vfs_path undelete_source_path(const struct undelete_source *source, const char *path);
 
 #endif

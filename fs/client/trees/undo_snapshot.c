@@ -23,7 +23,7 @@ struct keeping {
     struct undo_snapshot *undo;
     uint64_t time_us;
     enum history_refusal refusal;
-    enum attempt lack_of_room; /* what HISTORY_TOO_MANY_VERSIONS means */
+    enum attempt lack_of_room; /* the attempt's outcome if it gets HISTORY_TOO_MANY_VERSIONS */
 };
 
 static enum attempt fail(struct undo_snapshot *undo, enum attempt kind, const char *why)

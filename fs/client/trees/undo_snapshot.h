@@ -10,10 +10,10 @@
 #include "rules/history_settings.h"
 
 struct undo_snapshot {
-    uint64_t time_us;              /* 0: the undo is waived */
-    uint64_t trash_id;             /* of the tree whose trash snapshot is due, or 0 */
-    char text[SNAPSHOT_TEXT_SIZE]; /* its time, or empty */
-    char why[600];                 /* it is waived */
+    uint64_t time_us;  /* the snapshot's time; 0 if the removal goes ahead without an undo */
+    uint64_t trash_id; /* id of the tree, if it needs a second snapshot once in the trash; or 0 */
+    char text[SNAPSHOT_TEXT_SIZE]; /* the snapshot's time as text, or empty */
+    char why[600];                 /* why the removal goes ahead without an undo */
 };
 
 /* Takes and keeps the snapshot for the removal of `path`, or waives it. Unless `trash_id` is 0,
@@ -21,7 +21,8 @@ struct undo_snapshot {
  * exit status; a failure, which it prints, means that the connection is lost. */
 int undo_snapshot_take(struct store_client *client, const char *path, uint64_t trash_id,
                        struct undo_snapshot *ret);
-/* Ends the keeping, if the removal has changed nothing. A failure only keeps the snapshot. */
+/* Releases the undo snapshot of a removal that has changed nothing. If this fails, the snapshot
+ * merely stays. */
 void undo_snapshot_release(struct store_client *client, const char *path,
                            struct undo_snapshot *undo);
 

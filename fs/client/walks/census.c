@@ -26,18 +26,18 @@ enum { PROBES = 16, FULL_WALKS_MAX = 6 };
 enum object_state { OBJECT_UNCOPIED, OBJECT_COPIED, OBJECT_REPORTED };
 
 struct object {
-    uint32_t first_walk; /* the number of full walks that had begun when it was first seen */
+    uint32_t first_walk; /* number of full walks begun when the file was first seen */
     uint32_t state;      /* enum object_state */
 };
 
 /* A directory as the last full walk that has listed it found it. */
 struct directory {
     struct timespec mtime, ctime;
-    uint64_t digest; /* of its names and their inode numbers */
+    uint64_t digest; /* hash of the directory's names and their inode numbers */
     uint32_t walk;
-    bool is_busy;     /* it has changed during the census */
-    bool is_probed;   /* it, or a directory below it, is busy */
-    bool has_arrival; /* a file of an earlier walk is new in it */
+    bool is_busy;     /* true if the directory has changed during the census */
+    bool is_probed;   /* true if the directory, or one below it, has changed */
+    bool has_arrival; /* true if a file seen in an earlier walk has moved into it */
 };
 
 /* One census in progress. */
@@ -45,10 +45,10 @@ struct taker {
     struct census *census;
     struct census *earlier; /* NULL, or the census whose uncopied objects are to be reported */
     unsigned reported;
-    struct scratch_map directories; /* by inode number */
-    struct scratch_map places;      /* a set of the inode numbers of an entry and its directory */
-    uint32_t walks;                 /* full ones that have begun */
-    bool has_change;                /* in the last full walk */
+    struct scratch_map directories; /* inode number -> struct directory */
+    struct scratch_map places; /* set of the pairs of inode numbers of an entry and its directory */
+    uint32_t walks;            /* number of full walks begun */
+    bool has_change;           /* true if the last full walk found a changed directory */
 
     struct level {
         uint64_t inode;

@@ -18,18 +18,19 @@
 #include "base/scratch_map.h"
 #include "client/files/store_io.h"
 
-/* Private. A zeroed census can be freed. */
+/* A list of all files and directories of a changing tree. The fields are private. A zeroed census
+ * can be freed. */
 struct census {
     struct store_io *io;
     struct vfs_node *top;
-    struct scratch_map objects; /* by inode number */
-    uint64_t uncopied;          /* the number of objects that are not noted as copied */
-    char *doubt_path;           /* NULL, or a directory from which the census may lack files */
+    struct scratch_map objects; /* inode number -> state of each file and directory found */
+    uint64_t uncopied;          /* number of files and directories not yet noted as copied */
+    char *doubt_path;           /* a directory whose files the list may have missed, or NULL */
     char *doubt_cause;
 };
 
-/* Takes a census of the current files below the directory `top`, which must outlive it. Blocks for
- * at least directory_time_lag_ms. Prints nothing. */
+/* Lists into *ret all current files below the directory `top`, even those being renamed. `top` must
+ * outlive *ret. Blocks for at least directory_time_lag_ms. Prints nothing. */
 void census_take(struct census *ret, struct store_io *io, struct vfs_node *top);
 /* Notes that the copy has the source's file or directory with this st_ino. Does not block on the
  * store, so a callback may call it. */

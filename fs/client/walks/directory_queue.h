@@ -9,10 +9,10 @@
 
 /* A FIFO of directories that overflows into a temporary file. It must not be moved. */
 struct directory_queue {
-    struct fifo held; /* struct vfs_node *; they precede the paths */
+    struct fifo held; /* the first directories, as struct vfs_node *; `paths` has the rest */
     struct temporary_file file;
     struct scratch scratch;
-    struct scratch_array paths; /* each after its size */
+    struct scratch_array paths; /* paths of the overflowed directories, each preceded by its size */
     uint64_t next_path;
     char problem[300]; /* why a directory has been left out, or empty */
 };

@@ -101,10 +101,10 @@ static void walk_keys(struct version_walk *walk)
 
 struct search {
     struct version_walk *walk;
-    struct map missing;           /* a set: the prefixes of the annexes of lists */
-    struct directory_queue queue; /* of those that are still to be listed */
+    struct map missing; /* set of the key prefixes of version lists whose bucket is not found yet */
+    struct directory_queue queue; /* directories that are still to be listed */
     enum toystore_status status;
-    uint64_t cookie; /* of the last entry if more follow, or else 0 */
+    uint64_t cookie; /* where the listing continues; 0 if it has ended */
 };
 
 static void search_on_page(void *arg, const struct toystore_result *result)

@@ -11,19 +11,19 @@ struct version_walk {
     struct store_io *io;
     /* Called for each key that has a version list. A failure to read it is in `reply`. */
     void (*on_key)(struct version_walk *walk, const struct reply *reply);
-    /* Each may be NULL. They are called around the keys of each bucket. */
+    /* Called before and after the keys of each bucket. Each may be NULL. */
     void (*before_bucket)(struct version_walk *walk);
     void (*after_bucket)(struct version_walk *walk);
     void *arg;
 
-    /* For the callbacks. */
+    /* The next fields describe the current bucket and key, for the callbacks to read. */
     struct vfs_node *bucket;
     const char *bucket_name;
-    const char *directory; /* of the walk, within the bucket; "" if it covers all keys */
+    const char *directory; /* the walk's root within the bucket; "" if it covers all keys */
     const char *key;
     struct version_history history;
-    bool is_stopped; /* a callback sets it to end the walk */
-    unsigned errors; /* directories that could not be listed; each was printed */
+    bool is_stopped; /* set by a callback to end the walk */
+    unsigned errors; /* number of directories that could not be listed, each already printed */
 };
 
 /* Visits each versioned key below `top`, a directory looked up by path. Stops if walk->io fails. */

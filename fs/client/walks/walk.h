@@ -18,7 +18,7 @@
 /* A blocking walk over a directory tree. It must not be moved. */
 struct walk {
     struct store_io *io;
-    struct walker *walker; /* for walker_skip() */
+    struct walker *walker; /* the underlying asynchronous walker, for walker_skip() */
     struct walk_options options;
     bool is_woken;
 };
