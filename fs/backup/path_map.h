@@ -15,9 +15,9 @@
 /* A zeroed map is empty. */
 struct path_map {
     struct scratch_array log;
-    struct scratch_map table; /* path and NUL -> the offset of its last change */
-    uint64_t indexed;         /* bytes of the log that the table reflects */
-    struct buf greatest;      /* path and NUL, by path_compare() */
+    struct scratch_map table; /* path and NUL -> offset in `log` of the path's last change */
+    uint64_t indexed;         /* bytes of `log` that `table` reflects */
+    struct buf greatest;      /* the greatest path so far by path_compare(), with its NUL */
     struct buf key, record;
 };
 
@@ -41,8 +41,8 @@ static inline bool path_map_has(struct path_map *map, const char *path)
 
 /* Initializes the sorter *ret with the map's paths and values. The caller clears it. */
 void path_map_sort(struct path_map *map, enum path_order order, struct path_sorter *ret);
-uint64_t path_map_count(struct path_map *map); /* costs a sort */
-/* Leaves the map empty and usable. */
+uint64_t path_map_count(struct path_map *map); /* counts the paths, by sorting them */
+/* Frees the map's contents, and leaves it empty and usable. */
 void path_map_free(struct path_map *map);
 
 #endif

@@ -5,24 +5,24 @@
 #include "base/sorter.h"
 
 enum path_order {
-    PATHS_PARENTS_FIRST, /* by path_compare() */
-    PATHS_PARENTS_LAST   /* by strcmp(), descending */
+    PATHS_PARENTS_FIRST, /* a directory before its entries, by path_compare() */
+    PATHS_PARENTS_LAST   /* a directory after its entries: descending by strcmp() */
 };
 
 struct path_sorter {
-    /* The result of path_sorter_next(), until its next call. */
+    /* The current path and its value, set by path_sorter_next() and valid until its next call. */
     const char *path;
     struct slice value;
-    uint64_t list_size; /* of all added paths, with a NUL after each */
+    uint64_t list_size; /* total bytes of all added paths, with a NUL after each */
 
-    /* Private. */
+    /* The fields below are private. */
     struct sorter sorter;
     enum path_order order;
     struct buf key, record;
 };
 
 void path_sorter_init(struct path_sorter *paths, struct scratch *scratch, enum path_order order);
-/* Leaves the sorter empty and usable. */
+/* Frees the sorter's contents, and leaves it empty and usable. */
 void path_sorter_clear(struct path_sorter *paths);
 
 /* Adds a path; the last value for a path counts. Must not be called after path_sorter_next(). */

@@ -6,8 +6,9 @@
 #include "client/files/store_io.h"
 
 struct settings {
-    struct map by_file; /* FILEID -> struct directory_settings */
-    struct map by_path; /* the path at the time when they were set -> struct directory_settings */
+    struct map by_file; /* a directory's FILEID -> struct directory_settings */
+    /* A directory's path when its settings were made -> struct directory_settings. */
+    struct map by_path;
 };
 
 /* Reads all quotas and storage classes. Returns false after printing the cause. The caller frees

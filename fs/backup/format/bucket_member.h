@@ -35,10 +35,10 @@ struct removed_version {
 /* A decoded archive member about an S3 bucket. A zeroed struct can be freed. */
 struct bucket_member {
     enum bucket_member_kind kind;
-    const char *path; /* of the bucket in the archive; clean */
+    const char *path; /* the bucket's clean path in the archive */
     struct bucket_settings settings;
     struct saved_key saved;
-    struct version_id id; /* of data */
+    struct version_id id; /* for BUCKET_MEMBER_DATA: the object version that the data belongs to */
     struct removed_version *removed;
     size_t removed_count;
     struct arena arena;

@@ -13,19 +13,21 @@
 /* How far a chain of backups has been restored into a directory. All zeros: unknown. */
 struct chain_record {
     uint64_t chain;
-    uint64_t number, id; /* the last archive that was restored completely; 0: none */
-    uint64_t begun_id;   /* a later one that was not */
+    uint64_t number, id; /* number and id of the last completely restored archive; 0: none */
+    uint64_t begun_id;   /* id of a later archive whose restore began but did not finish */
 };
 
 struct chain_position {
     struct chain_record record;
-    const char *file;      /* of record.id, if this command has restored it; borrowed */
-    int64_t written_us;    /* of `file`; see struct label */
-    bool after_unlabelled; /* an archive without a label has come since `file` */
-    bool is_check;         /* restore --check */
-    bool is_directory;     /* the user has named a directory of archives */
-    bool replays;          /* and it has the record's archive, so earlier ones do no harm */
-    bool target_has_files; /* which an archive without a label may have restored */
+    const char *file; /* name of the last restored archive, if this command restored it; borrowed */
+    int64_t written_us;    /* when the archive `file` was written, from its label */
+    bool after_unlabelled; /* true if an archive without a label was restored after `file` */
+    bool is_check;         /* true for restore --check, which only verifies the archives */
+    bool is_directory;     /* true if the user has named a directory of archives */
+    /* True if the archives to restore include the one in `record`, so earlier ones do no harm. */
+    bool replays;
+    /* True if the target has files, perhaps from an archive without a label. */
+    bool target_has_files;
 };
 
 /* Returns true if `link` is a full backup, and this restore's last archive is of another chain. */

@@ -30,12 +30,13 @@
 #define TOYSTORE_FS_BACKUP_FORMAT_H
 
 #define BACKUP_RESERVED ".toystore"
-/* Only as the first member: the paths that were deleted since the previous backup. */
+/* Lists the paths that were deleted since the previous backup. Only valid as the first member. */
 #define BACKUP_GONE BACKUP_RESERVED "/gone"
-/* Anywhere: paths earlier in the archive or the chain that were renamed during this backup. */
+/* Lists paths, earlier in the archive or the chain, that were renamed during this backup. This
+ * member may be anywhere. */
 #define BACKUP_MOVED BACKUP_RESERVED "/moved"
-/* As the last member: lost paths, lost versions as "BUCKET/KEY?versionId=ID", lost lists of
- * versions as "BUCKET/KEY?versions", and lost settings as "BUCKET/?settings". */
+/* The last member, which lists lost paths, lost versions as "BUCKET/KEY?versionId=ID", lost lists
+ * of versions as "BUCKET/KEY?versions", and lost settings as "BUCKET/?settings". */
 #define BACKUP_LOST    BACKUP_RESERVED "/lost"
 #define BACKUP_BUCKETS BACKUP_RESERVED "/buckets/"
 #define BACKUP_NOTICE  BACKUP_BUCKETS "restore-with-toystore-0.3.0-or-later"

@@ -10,17 +10,18 @@
 enum {
     FOLLOWS_MAX = 64,
     /* Ids that stand for no archive of the chain. */
-    FOLLOWS_NOTHING = 0,   /* the archive is a full backup */
-    FOLLOWS_UNLABELLED = 1 /* it continues the index of a version that wrote no labels */
+    FOLLOWS_NOTHING = 0,   /* no predecessor: the archive is a full backup */
+    FOLLOWS_UNLABELLED = 1 /* the predecessor is from a release that wrote no labels */
 };
 
 /* The place of an archive in its chain. Numbers alone cannot express it: after a crash or a pipe,
  * the next archive is correct with and without the last one, and a copied index repeats numbers. */
 struct chain_link {
-    uint64_t chain;                /* random; 0: the archive was written without an index */
-    uint64_t number;               /* from 1 */
-    uint64_t id;                   /* random */
-    uint64_t follows[FOLLOWS_MAX]; /* it is correct directly after any one of these archives */
+    uint64_t chain;  /* random id of the backup chain; 0 if written without an index */
+    uint64_t number; /* the archive's sequence number in the chain, from 1 */
+    uint64_t id;     /* random id of this archive */
+    /* Ids of the archives directly after which this one may be restored. */
+    uint64_t follows[FOLLOWS_MAX];
     size_t follows_count;
 };
 
@@ -34,20 +35,25 @@ enum label_state {
     LABEL_NONE, /* the archive is from an earlier version or another program */
     LABEL_VALID,
     LABEL_MALFORMED,
-    LABEL_BLANK /* no label and no members: such an archive is empty, or a backup that was zeroed */
+    LABEL_BLANK /* no label and no members: an empty archive, or a zeroed backup */
 };
 
 struct label {
     enum label_state state;
-    bool has_wrong_hash; /* it has changed since it was written */
+    bool has_wrong_hash; /* true if the label does not match its own hash, and so is corrupt */
     struct chain_link link;
-    int64_t written_us;            /* by the writer's clock, in a chain; 0 before release 0.3.0 */
-    bool whole_store;              /* "./" is the root of a store */
-    bool has_checksum;             /* one follows the end marker, if the archive has members */
-    bool has_settings;             /* a directory without a comment has no quota or class */
-    struct directory_settings top; /* of "./", including the class that it inherits */
-    bool has_barriers;             /* the next two are known; never for a whole store */
-    struct barriers barriers_above, barriers_within; /* above "./"; those and "./" itself */
+    /* When an archive of a chain was written, by the writer's clock; 0 before release 0.3.0. */
+    int64_t written_us;
+    bool whole_store; /* true if the archive's "./" is the root of a store */
+    /* True if a checksum follows the end marker, provided that there are members. */
+    bool has_checksum;
+    /* True if quotas and classes are archived, so a directory without a pax comment has none. */
+    bool has_settings;
+    /* Quota and storage class of "./", including an inherited class. */
+    struct directory_settings top;
+    bool has_barriers; /* true if the next two fields are valid; never for a whole store */
+    /* Search permissions of the directories above "./", without and with "./" itself. */
+    struct barriers barriers_above, barriers_within;
 };
 
 bool chain_link_follows(const struct chain_link *link, uint64_t id);

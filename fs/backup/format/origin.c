@@ -1,4 +1,5 @@
-/* See origin.h. The comment is PREFIX and 16 hexadecimal digits. */
+/* Encodes the id behind a large file's ETag; see origin.h. The comment is PREFIX and 16 hexadecimal
+ * digits. */
 #include "backup/format/origin.h"
 
 #include "vfs/pax.h"

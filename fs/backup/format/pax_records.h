@@ -17,9 +17,10 @@ struct pax_overrides {
 
 struct pax_records {
     struct pax_overrides overrides;
-    struct vfs_xattr *xattrs; /* names and values are owned */
+    /* The member's extended attributes; the array owns the names and values. */
+    struct vfs_xattr *xattrs;
     size_t xattr_count;
-    struct slice comment; /* borrowed from the headers; may be empty */
+    struct slice comment; /* the pax comment, borrowed from the headers; may be empty */
     bool by_toystore, has_mode;
     mode_t mode; /* the permission bits of the ustar header */
 };

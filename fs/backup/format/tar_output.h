@@ -12,23 +12,25 @@
 
 enum {
     TAR_END_MARKER_SIZE = 2 * 512,
-    TAR_OUTPUT_BLOCK = 20 * 512, /* the default of tar(1) */
-    /* Of an archive with members. If it is zeroed, it must differ from an empty one of GNU tar. */
+    TAR_OUTPUT_BLOCK = 20 * 512, /* bytes per write; the default of tar(1) */
+    /* The smallest size of an archive with members. If such an archive is overwritten with zeros,
+     * its size must differ from that of an empty one of GNU tar. */
     TAR_OUTPUT_SIZE_MIN = 2 * TAR_OUTPUT_BLOCK
 };
 
 struct tar_output {
     int fd;
     int error;        /* the first error; every later write fails with it */
-    const char *file; /* as the user has named it; borrowed */
+    const char *file; /* the output's name as the user gave it; borrowed */
     struct trusted_entry path;
-    char *temporary; /* the name until it is published; NULL if the output is written directly */
-    uint64_t sent_bytes; /* that write(2) has accepted */
-    uint64_t blocks;     /* written so far */
-    uint64_t checksum;   /* of these blocks */
+    char *temporary;     /* the file's name until it is complete; NULL if written directly */
+    uint64_t sent_bytes; /* bytes that write(2) has accepted */
+    uint64_t blocks;     /* number of blocks written so far */
+    uint64_t checksum;   /* checksum of the blocks written so far */
     size_t buffered;
-    struct buf label; /* a global header, which the caller may set before the first write */
-    bool is_empty;    /* after tar_output_end(): the archive has no members */
+    /* Pax global header with the backup's label; the caller may set it before the first write. */
+    struct buf label;
+    bool is_empty; /* set by tar_output_end() if the archive has no members */
     uint8_t block[TAR_OUTPUT_BLOCK];
 };
 

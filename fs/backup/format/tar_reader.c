@@ -25,14 +25,16 @@
 
 enum {
     LIBARCHIVE_XATTR_NAME_MAX = 128,
-    LISTED_NAME_MAX = 1 << 20, /* as for the extended header of a member */
-    /* The end marker, the checksum or label, their padding, and the beginning of another backup. */
+    /* Longest path in a list; the same as in a member's extended header. */
+    LISTED_NAME_MAX = 1 << 20,
+    /* Bytes to read after the last member: the end marker, the checksum or label, their padding,
+     * and the beginning of another backup. */
     TRAILER_SIZE = TAR_OUTPUT_SIZE_MIN + TAR_END_MARKER_SIZE + PAX_BLOCK
 };
 
 enum reader_state {
     READER_READING,
-    READER_RESYNCING, /* after a corrupt header, until the next valid one */
+    READER_RESYNCING, /* skipping to the next valid header after a corrupt one */
     READER_ENDED,
     READER_BROKEN
 };
@@ -48,9 +50,9 @@ struct tar_reader {
     enum reader_state state;
     enum verification verification;
     bool quiet;
-    bool in_member;   /* a header has been read, and data may follow */
-    bool lost_header; /* one was corrupt, or the end marker is missing */
-    bool by_toystore; /* the last member was written by some release of ours */
+    bool in_member;   /* true if a member's header has been read, and data may follow */
+    bool lost_header; /* true if a header was corrupt, or the end marker is missing */
+    bool by_toystore; /* true if some release of toystore wrote the last member */
     uint64_t members;
     unsigned problems;
 };

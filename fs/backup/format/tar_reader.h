@@ -9,34 +9,36 @@
 #include "vfs/vfs.h"
 
 enum member_kind {
-    MEMBER_FILE, /* of any kind: see attr.st_mode */
+    MEMBER_FILE, /* a file, directory, symbolic link or special file; see attr.st_mode */
     MEMBER_HARD_LINK,
-    MEMBER_DELETION_LIST, /* see format.h */
-    MEMBER_LOST_LIST,     /* see format.h */
-    MEMBER_BUCKET         /* see bucket_member.h */
+    MEMBER_DELETION_LIST, /* a list of paths that a restore must delete (format.h) */
+    MEMBER_LOST_LIST,     /* a list of paths missing because of data loss (format.h) */
+    MEMBER_BUCKET         /* settings or object versions of an S3 bucket (bucket_member.h) */
 };
 
 struct member {
     enum member_kind kind;
-    char *path;   /* clean */
-    char *target; /* of a symbolic link as it is; of a hard link as a clean path */
+    char *path;   /* the member's clean path in the archive */
+    char *target; /* a symbolic link's target verbatim, or a hard link's as a clean path */
     struct stat attr;
     bool has_atime;
-    struct vfs_xattr *xattrs; /* including ACLs */
+    struct vfs_xattr *xattrs; /* extended attributes, including ACLs */
     size_t xattr_count;
-    bool xattrs_are_complete; /* the writer is known to record all extended attributes */
-    struct vfs_file *file;    /* borrowed: the data of a member that is not from an archive */
-    bool has_settings;        /* the archive says which quota and class a directory has */
+    /* True if the archive's writer is known to record all extended attributes. */
+    bool xattrs_are_complete;
+    /* Open file with the data, for a member that is not from an archive; borrowed. */
+    struct vfs_file *file;
+    bool has_settings; /* true if the archive records the directory's quota and storage class */
     struct directory_settings settings;
-    uint64_t origin; /* of a regular file; see origin.h */
-    uint64_t number; /* its position in the archive */
+    uint64_t origin; /* id from which a large file's S3 ETag derives (origin.h); 0: none */
+    uint64_t number; /* the member's position in the archive */
 };
 
-/* What a reader does with the checksum, if the archive has one. */
+/* How a reader verifies the archive's checksum, if there is one. */
 enum verification {
-    VERIFY_NOTHING, /* data that is not asked for is not read */
+    VERIFY_NOTHING, /* ignore the checksum, and skip data that the caller does not read */
     VERIFY_WARN,
-    VERIFY_REQUIRE /* a mismatch is a problem of the archive */
+    VERIFY_REQUIRE /* a checksum mismatch is an error */
 };
 
 struct tar_reader;
@@ -77,7 +79,7 @@ bool tar_reader_saw_all(const struct tar_reader *reader);
  * reading. */
 bool tar_reader_close(struct tar_reader *reader);
 
-void member_free(struct member *member); /* accepts NULL */
+void member_free(struct member *member); /* `member` may be NULL */
 
 static inline bool member_is_directory(const struct member *member)
 {

@@ -8,23 +8,24 @@
 
 struct archive;
 
-/* Is called before a read of `fd` that may block. */
+/* A callback that runs before each read of `fd` that may block. */
 typedef void tar_await_fn(void *arg, int fd);
 
 struct tar_source {
     int fd;
-    uint64_t file_size;           /* 0 unless it is a regular file */
-    bool is_device;               /* so unrelated data may follow the archive */
-    struct archive *decompressor; /* NULL: an uncompressed regular file, which can be skipped in */
-    struct buf window;            /* the last bytes that the tar reader was given */
-    uint64_t window_start;        /* their position in the archive */
-    bool failed;                  /* a read has returned an error */
-    bool is_exhausted;            /* a read has found the end of the file */
+    uint64_t file_size; /* size of the input in bytes; 0 unless it is a regular file */
+    bool is_device; /* true if the input is a device, so unrelated data may follow the archive */
+    struct archive *decompressor; /* NULL for an uncompressed regular file, which allows seeking */
+    struct buf window;            /* the bytes last passed to libarchive's tar reader */
+    uint64_t window_start;        /* offset of `window` in the archive */
+    bool failed;                  /* true if a read has returned an error */
+    bool is_exhausted;            /* true if a read has reached the end of the file */
     bool in_header;
     uint64_t header_start;
-    bool is_summing; /* set by the caller before the first header; nothing is skipped then */
-    struct checksum checksum; /* of the bytes before the window */
-    tar_await_fn *await;      /* set by the caller; may be NULL */
+    /* True to compute the checksum, so no data is skipped; set it before the first header. */
+    bool is_summing;
+    struct checksum checksum; /* checksum of the bytes before `window` */
+    tar_await_fn *await;      /* called before a read that may block; set by the caller, or NULL */
     void *await_arg;
 };
 

@@ -14,14 +14,14 @@ enum { GRANTS = ARRAY_COUNT(xattr_names) };
  * a bucket. In the map, the archived attributes follow. */
 struct bucket {
     enum {
-        BUCKET_CREATED, /* it has the archived attributes */
-        BUCKET_WAITING, /* it gets them at the end of the archive, and has none until then */
+        BUCKET_CREATED, /* created by this restore, and has the archived ACL and policy */
+        BUCKET_WAITING, /* has no ACL or policy until the end of the archive */
         BUCKET_EXISTED
     } state;
-    bool differs; /* it existed, and has other attributes than the archived ones */
+    bool differs; /* true if the bucket existed with another ACL or policy than the archived */
     bool is_public;
     bool is_set[GRANTS];
-    struct slice archived[GRANTS]; /* borrowed */
+    struct slice archived[GRANTS]; /* the archived ACL and policy; borrowed */
 };
 
 static void bucket_store(struct extraction *extraction, const char *name,

@@ -9,7 +9,8 @@
 
 #include "backup/restore/extract_job.h"
 
-bool bucket_access_applies(const struct job *job); /* true if it restores a bucket's directory */
+/* True if `job` restores the directory of an S3 bucket. */
+bool bucket_access_applies(const struct job *job);
 /* Chooses the S3 ACL and policy in job->attributes: a bucket that existed before the restore keeps
  * its own. `old` has the directory's extended attributes, and must last as long as the job; it is
  * NULL for a new directory. */

@@ -1,4 +1,4 @@
-/* Members of buckets on disk; see bucket_backlog.h. */
+/* A queue of deferred bucket members in the temporary file; see bucket_backlog.h. */
 #include "backup/restore/bucket_backlog.h"
 
 #include "client/spill.h"
@@ -6,7 +6,7 @@
 
 /* The header of a queued member. The bucket's path with its NUL, and the contents follow. */
 struct header {
-    uint32_t kind; /* BUCKET_MEMBER_UNKNOWN once it is dropped */
+    uint32_t kind; /* enum bucket_member_kind; BUCKET_MEMBER_UNKNOWN once dropped */
     uint32_t path_size;
     uint64_t contents_size;
 };

@@ -6,7 +6,7 @@
 #include "backup/format/bucket_member.h"
 #include "base/scratch.h"
 
-/* A zeroed backlog is empty. */
+/* A queue of deferred archive members about S3 buckets. A zeroed one is empty. */
 struct bucket_backlog {
     struct scratch_array bytes;
 };
@@ -24,7 +24,7 @@ bool bucket_backlog_next(const struct bucket_backlog *backlog, const char *top,
                          struct backlog_cursor *at);
 /* Removes from the queue the tar member that bucket_backlog_next() last read into `at`. */
 void bucket_backlog_drop(struct bucket_backlog *backlog, const struct backlog_cursor *at);
-/* Leaves the backlog empty and usable. */
+/* Frees the queued members, and leaves the backlog empty and usable. */
 void bucket_backlog_free(struct bucket_backlog *backlog);
 
 #endif

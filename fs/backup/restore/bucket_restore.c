@@ -19,7 +19,7 @@
 /* What the command knows about a bucket. */
 struct known {
     enum import_authority authority;
-    bool has_rules; /* in the last archive */
+    bool has_rules; /* true if the bucket has lifecycle rules in the last archive */
 };
 
 enum { BATCH_KEYS_MAX = 128, BATCH_VERSIONS_MAX = 4096 };
@@ -27,30 +27,32 @@ enum { BATCH_KEYS_MAX = 128, BATCH_VERSIONS_MAX = 4096 };
 struct restored_key {
     struct bucket_member member;
     struct key_import import;
-    bool *is_supplied; /* for each version: the archive has had its data */
-    size_t unseen;     /* the data of the versions from here on has passed */
-    bool has_file;     /* the visible file is a copy of a version, and was restored */
+    bool *is_supplied; /* for each version: true if the archive has supplied its data */
+    size_t unseen;     /* the archive is beyond the data of the versions from this index on */
+    bool has_file;     /* true if the key's visible file is a copy of a version, and was restored */
 };
 
 struct bucket_restore {
     struct extraction *extraction;
     bool activates_rules;
-    struct store_io io; /* durable and strict, unlike that of the files */
+    struct store_io io; /* uses durable writes and strict quorums, unlike the restore of files */
     struct import_outcome outcome;
-    struct path_map known;   /* path in the archive -> struct known */
-    bool is_supported;       /* by all members of the cluster, when the command began */
-    struct path_map skipped; /* if not: the set of the buckets' paths in the archive */
+    struct path_map known; /* a bucket's path in the archive -> struct known */
+    bool is_supported; /* true if all members supported bucket settings when the command began */
+    struct path_map skipped; /* set of the buckets' paths in the archive, unless `is_supported` */
 
-    char *path; /* of the open bucket, in the archive; NULL: none */
+    char *path; /* the open bucket's path in the archive; NULL if none is open */
     char *store_path;
-    struct import import; /* its node is NULL if the directory is missing */
+    /* Import into the open bucket; its node is NULL if the directory is missing. */
+    struct import import;
 
-    /* Different keys of the open bucket. */
-    struct restored_key *current; /* to which data members belong, or NULL */
+    /* The keys in progress, which are distinct and all of the open bucket. */
+    struct restored_key *current; /* the key to which the next data members belong, or NULL */
     struct restored_key *batch[BATCH_KEYS_MAX];
     size_t batch_count, batch_versions;
 
-    struct bucket_backlog removals, ties; /* wait for the end of the archive */
+    /* Lists of removed versions, and keys to retry after them, at the end of the archive. */
+    struct bucket_backlog removals, ties;
 };
 
 struct bucket_restore *bucket_restore_new(struct extraction *extraction, bool activates_rules)

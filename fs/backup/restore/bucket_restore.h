@@ -27,7 +27,7 @@ void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *re
 /* Restores an already decoded bucket member, and takes ownership. `reader` supplies the data. */
 void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
                             struct bucket_member *member);
-/* Notes that no further data member belongs to the last key. */
+/* Ends the S3 key that is being restored: no further data member belongs to it. */
 void bucket_restore_end_key(struct bucket_restore *restore);
 /* Returns true if `path` in the restore's target is an S3 bucket with stored settings. */
 bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path);

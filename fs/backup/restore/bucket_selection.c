@@ -79,9 +79,10 @@ struct replay {
     struct selection *selection;
     struct extraction *extraction;
     size_t file;
-    struct path_map numbers; /* selected path -> uint64_t, of its last member in this archive */
-    struct path_map late;    /* path -> the contents of a key that needs that member's data */
-    struct map skipped;      /* a set of the buckets whose versions have no place */
+    /* Selected path -> uint64_t position of its last member in this archive. */
+    struct path_map numbers;
+    struct path_map late; /* a file's path -> the encoded S3 key that needs that file's data */
+    struct map skipped;   /* set of the buckets whose versions cannot be restored */
 };
 
 /* Drops the key's versions that later archives remove, and gives the others their final locks. */

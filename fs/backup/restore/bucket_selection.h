@@ -9,8 +9,9 @@
 struct selection;
 
 struct bucket_selection {
-    struct path_map versions; /* path, "//" and ID -> struct selected_version */
-    struct map archives;      /* a set of the numbers of those that have selected members */
+    /* The object versions to restore: "BUCKET/KEY//ID" -> struct selected_version. */
+    struct path_map versions;
+    struct map archives; /* set of the numbers of the archives with selected bucket members */
 };
 
 /* Reads a tar member about an S3 bucket from archive number `file`, and updates the set of object

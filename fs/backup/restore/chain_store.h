@@ -10,7 +10,8 @@
 /* Reads which archive was last restored into `directory`, which need not exist. Prints the cause of
  * a failure, and returns an exit status. */
 int chain_record_read(struct store_io *io, const char *directory, struct chain_record *ret);
-/* Stores the directory's record. Prints the cause of a failure, and returns an exit status. */
+/* Records which archive was last restored into `directory`. Prints the cause of a failure, and
+ * returns an exit status. */
 int chain_record_write(struct store_io *io, const struct vfs_node *directory,
                        const struct chain_record *record);
 

@@ -28,10 +28,10 @@
 /* What a directory gets at the end of the archive. Its ACL and its handle follow. */
 struct directory_times {
     struct timespec atime, mtime;
-    unsigned set; /* VFS_SET_ bits */
+    unsigned set; /* which times to set, as VFS_SET_ bits */
     mode_t mode;
     uint32_t acl_size;
-    bool stays_narrow; /* it also lacks `mode` and the ACL */
+    bool stays_narrow; /* true if the directory's `mode` and ACL are still to be set too */
     bool has_acl;
 };
 
@@ -450,9 +450,9 @@ void extract_enclosing_directory(struct extraction *extraction, const struct mem
 /* The last change of one directory. */
 struct last_change {
     struct vfs *vfs;
-    char *path; /* NULL: the slot is free */
+    char *path; /* the directory's path; NULL if the slot is free */
     struct vfs_attributes attributes;
-    struct vfs_xattr acl; /* owns its value */
+    struct vfs_xattr acl; /* the access ACL to set; owns its value */
     struct reply reply;
 };
 

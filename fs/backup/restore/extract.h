@@ -15,15 +15,16 @@
 #include "backup/format/tar_reader.h"
 #include "client/files/store_io.h"
 
-/* A large commit is that of a file over VFS_SMALL_MAX bytes. */
+/* Limits on concurrent commits and cached directories. A large commit is that of a file over
+ * VFS_SMALL_MAX bytes. */
 enum { COMMITS_MAX = 256, LARGE_COMMITS_MAX = 32, OPEN_DIRECTORIES_MAX = 64 };
 
 /* A directory whose path needs no lookup. A real path is relative to the target directory, like a
  * member's, but has no symbolic links. */
 struct open_directory {
     char *path, *real_path;
-    struct vfs_node *node; /* a reference */
-    bool is_new;           /* this restore has created it */
+    struct vfs_node *node; /* the directory; holds a reference */
+    bool is_new;           /* true if this restore has created the directory */
 };
 
 /* A regular file that has been written and is being published, or a hard link that is being made.
@@ -32,52 +33,65 @@ struct commit {
     struct extraction *extraction;
     char *path, *real_path;
     struct reply reply;
-    struct waitq links; /* to this name, which start when it is complete */
+    struct waitq links; /* hard links to this path, which start when this commit completes */
     uint64_t began_ms, ended_ms;
     bool is_large;
-    bool replaces_directory; /* one that the restore has recorded */
+    /* True if the file replaces a directory that the restore has recorded. */
+    bool replaces_directory;
 
-    /* Only for a hard link. */
-    struct vfs_node *parent, *target_parent; /* references */
+    /* The fields below are only for a hard link. */
+    /* Directories of the link and of its target; hold references. */
+    struct vfs_node *parent, *target_parent;
     char *real_target;
-    unsigned waits; /* before it starts: in queued_links, and for its target */
+    /* Events to await before starting: the wakeup of queued_links, and the target's commit. */
+    unsigned waits;
     int target_error;
 };
 
 struct extraction {
     struct store_io *io;
     struct vfs_node *top;
-    const char *top_path;              /* of `top` in the store */
-    enum vfs_existing existing;        /* VFS_REPLACE or VFS_EXCLUSIVE */
-    bool keeps_top;                    /* the member "./" is ignored */
-    bool is_increment;                 /* the archive builds on the files that exist */
-    struct settings_restore *settings; /* NULL: quotas and classes are ignored */
-    struct bucket_restore *versions;   /* NULL only if no member comes from an archive */
-    unsigned failures;                 /* each was printed */
-    struct progress progress;          /* `files` counts the restored members but directories */
+    const char *top_path;       /* path of the target directory `top` in the store */
+    enum vfs_existing existing; /* how to treat existing files: VFS_REPLACE or VFS_EXCLUSIVE */
+    bool keeps_top;    /* true if the member "./" is ignored, so the target keeps its attributes */
+    bool is_increment; /* true if the archive is incremental, and builds on the existing files */
+    /* Restores quotas and storage classes; NULL if they are ignored. */
+    struct settings_restore *settings;
+    /* Restores S3 buckets; NULL only if no member comes from an archive. */
+    struct bucket_restore *versions;
+    unsigned failures;        /* number of failures, each already printed */
+    struct progress progress; /* progress.files counts the restored members, except directories */
 
-    /* Private. */
-    struct path_map deletions;   /* set */
-    struct path_map directories; /* -> struct directory_times */
-    struct path_map failed;      /* -> mode_t, the kind of a member that was not restored */
-    struct path_map implied;     /* see implied.c */
-    struct path_map buckets;     /* see bucket_access.c; lasts for the whole command */
-    struct path_map placed;      /* see placement.c; likewise */
-    struct path_map outward; /* set: symbolic links from the archive with ".." in their target */
-    bool has_leftovers;      /* an archive of the chain has kept files that it deletes */
+    /* The fields below are private. */
+    struct path_map deletions;   /* set of the paths to delete at the end of the archive */
+    struct path_map directories; /* a restored directory's path -> struct directory_times */
+    struct path_map failed; /* path of a member that was not restored -> its file type (mode_t) */
+    /* Path of a parent directory created without a member -> enum implied_state. */
+    struct path_map implied;
+    /* S3 bucket name -> state of its ACL and policy (bucket_access.c), for all archives. */
+    struct path_map buckets;
+    /* A directory's real path -> its FILEID, to detect concurrent renames (placement.c), for all
+     * archives. */
+    struct path_map placed;
+    struct path_map outward; /* set of the archive's symbolic links with ".." in their target */
+    bool has_leftovers;      /* true if the deletions of an archive of the chain were skipped */
     /* Directories above the previous member, outermost first, and without `top`. One with a
      * symbolic link in its path is the only one, and serves only one member. */
     struct open_directory parents[OPEN_DIRECTORIES_MAX];
     size_t parent_count;
-    struct open_directory target_parent; /* of the previous hard link's target; or zeroed */
-    struct barriers barriers_above, barriers_within; /* see extract_access.h and struct label */
-    bool has_narrowed;                               /* and has printed that */
+    /* Directory of the previous hard link's target; or zeroed. */
+    struct open_directory target_parent;
+    /* Search restrictions of the source's parent directories that the target lacks, without and
+     * with "./" itself; see extract_access.h. */
+    struct barriers barriers_above, barriers_within;
+    bool has_narrowed; /* true once permissions have been restricted, and that was printed */
     struct commit commits[COMMITS_MAX];
     uint64_t commits_started, commits_ended;
-    unsigned large_commits;    /* in progress */
-    unsigned running_commits;  /* whose calls have started and not completed */
-    bool has_event;            /* see extraction_await_input() */
-    struct waitq queued_links; /* start together, once the oldest commit is one of them */
+    unsigned large_commits;   /* commits in progress of files over VFS_SMALL_MAX bytes */
+    unsigned running_commits; /* commits whose vfs calls have started and not completed */
+    bool has_event; /* wakes extraction_await_input(): a commit has ended, or input is readable */
+    /* Hard links that start together, once one of them is the oldest commit. */
+    struct waitq queued_links;
 };
 
 /* Returns false once the store or the scratch space has failed. */

@@ -12,7 +12,7 @@
 
 /* A copy of an archive member with restricted permissions. Starts zeroed. */
 struct narrowed_member {
-    struct member member; /* borrows all but the array of its extended attributes */
+    struct member member; /* shallow copy, which owns only the array of extended attributes */
     struct buf acl;
 };
 

@@ -5,18 +5,19 @@
 
 #include "backup/restore/extract.h"
 
-/* One member on its way into the store. */
+/* The state of restoring one archive member into the store. */
 struct job {
     struct extraction *extraction;
     struct store_io *io;
     const struct member *member;
     struct vfs_path path;
-    char *real_path; /* see struct open_directory */
+    char *real_path; /* path below the target directory, with symbolic links resolved */
     struct vfs_attributes attributes;
-    struct vfs_xattr *xattrs; /* the array of `attributes`; its items are borrowed */
-    struct reply call;        /* the last call */
-    bool stays_narrow;        /* the directory does not have its mode and access ACL yet */
-    const char *why;          /* the cause of a failure, if it is not that of `call` */
+    /* Storage for the extended attributes in `attributes`; the items are borrowed. */
+    struct vfs_xattr *xattrs;
+    struct reply call; /* result of the last vfs call */
+    bool stays_narrow; /* true if the directory gets its mode and access ACL only later */
+    const char *why;   /* message for a failure that `call` does not describe */
 };
 
 /* Initializes the job that restores `member`: prepares its attributes and resolves its parent
@@ -47,7 +48,7 @@ int job_make_directory(struct job *job, enum vfs_existing existing);
 void job_add_xattr(struct job *job, struct vfs_xattr xattr);
 void job_drop_xattr(struct job *job, const char *name);
 
-/* Releases the open directories. */
+/* Releases the extraction's cached parent directories. */
 void job_forget_parents(struct extraction *extraction);
 void job_forget_target_parent(struct extraction *extraction);
 /* Returns a message if `path` cannot be restored because an ancestor is a directory that failed, or
@@ -56,7 +57,8 @@ void job_forget_target_parent(struct extraction *extraction);
  * either. */
 const char *job_obstacle_above(struct extraction *extraction, const char *path);
 
-const struct vfs_xattr *member_xattr(const struct member *member, const char *name); /* or NULL */
+/* Returns the member's extended attribute `name`, or NULL. */
+const struct vfs_xattr *member_xattr(const struct member *member, const char *name);
 
 /* Returns the VFS_SET_ bits of the times that a member has: mtime, and atime if it was archived. */
 static inline unsigned member_times(const struct member *member)

@@ -1,4 +1,4 @@
-/* Implied directories; see implied.h. */
+/* Creates the parent directories that an archive has not described yet; see implied.h. */
 #include "backup/restore/implied.h"
 
 #include "base/quote.h"
@@ -11,7 +11,7 @@
 enum implied_state {
     NOT_IMPLIED,
     IMPLIED_MARKED,
-    IMPLIED_UNMARKED /* a member of the cluster is too old for extended attributes */
+    IMPLIED_UNMARKED /* created without IMPLIED_MARK: a node is too old for extended attributes */
 };
 
 static struct vfs_path path_of(const struct extraction *extraction, const char *path)

@@ -10,9 +10,10 @@
 #include "base/sorter.h"
 
 struct link_origins {
-    struct sorter names;        /* of the archive that is being read */
-    bool has_links;             /* that archive has a hard link */
-    struct scratch_map origins; /* the numbers of an archive and a link -> that of the origin */
+    struct sorter names; /* member paths and link targets of the archive being read */
+    bool has_links;      /* true if the archive being read has a hard link */
+    /* Archive number and a link's position -> position of the member with its data. */
+    struct scratch_map origins;
 };
 
 void link_origins_init(struct link_origins *links);

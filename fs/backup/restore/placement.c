@@ -36,7 +36,7 @@ void placement_forget(struct extraction *extraction, const char *path)
 struct ancestors {
     struct ancestor {
         char *path;
-        struct vfs_node *node; /* NULL: it was reported */
+        struct vfs_node *node; /* NULL if the directory was reported as misplaced */
     } *items;
     size_t count, capacity;
 };

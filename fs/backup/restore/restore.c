@@ -18,10 +18,10 @@
 #include <stdlib.h>
 
 struct chain {
-    char **files; /* ends with NULL */
+    char **files; /* the archives' file names; ends with NULL */
     size_t count;
     struct chain_position position;
-    unsigned accepted_failures; /* in earlier archives */
+    unsigned accepted_failures; /* failures in earlier archives, tolerated by --accept-loss */
 };
 
 static int is_archive(const struct dirent *entry)

@@ -6,12 +6,13 @@
 #include "client/client.h"
 
 struct restore_request {
-    const char *source;    /* a local archive, a directory of archives, or "-" */
-    const char *directory; /* in the store; created if it is missing */
-    const char *only;      /* a clean path in the archives (selection.h); NULL: all */
-    bool settings;         /* also restores quotas and classes */
-    bool activates_rules;  /* the archived lifecycle rules of buckets */
-    bool accepts_loss;     /* a gap, a wrong checksum or a failed member does not end the chain */
+    const char *source;    /* a local archive, a directory of archives, or "-" for standard input */
+    const char *directory; /* target directory in the store; created if it is missing */
+    const char *only;      /* the one clean path to restore from the archives; NULL: all */
+    bool settings;         /* true to restore quotas and storage classes too */
+    bool activates_rules;  /* true to activate the archived lifecycle rules of S3 buckets */
+    /* True to go on after a gap in the chain, a wrong checksum or a failed member. */
+    bool accepts_loss;
 };
 
 int restore_run(struct store_client *client, const struct restore_request *request);

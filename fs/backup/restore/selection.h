@@ -10,12 +10,12 @@
 #include "backup/restore/link_origins.h"
 
 struct selection {
-    const char *path; /* clean and not ""; borrowed, like `files` */
+    const char *path; /* the clean path to restore, never ""; borrowed, like `files` */
     char *const *files;
     size_t file_count;
     struct path_map chosen; /* path -> struct choice, for `path` and all below it */
     struct map enclosing;   /* path -> struct member, for the directories above it */
-    size_t deleted_by;      /* the archive that deleted `path`; file_count if it still exists */
+    size_t deleted_by; /* index of the archive that deleted `path`; file_count if it still exists */
     struct link_origins links;
     struct bucket_selection buckets;
 };

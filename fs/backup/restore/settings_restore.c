@@ -9,7 +9,7 @@
 
 struct wanted_settings {
     struct directory_settings archived;
-    bool layout_refused; /* it has been reported, and is not tried again */
+    bool layout_refused; /* true if setting the layout has failed; it is not tried again */
 };
 
 static const uint8_t no_class[CLASS_SETTINGS] = {CLASS_INHERITED};

@@ -13,9 +13,9 @@
 struct settings_restore {
     struct store_client *client;
     const char *top_path;
-    struct settings before; /* when the command began */
+    struct settings before; /* the cluster's quotas and classes when the command began */
     struct map wanted;      /* path in the store -> struct wanted_settings */
-    unsigned failures;      /* each was printed */
+    unsigned failures;      /* number of failures, each already printed */
 };
 
 /* Reads the current quotas and storage classes for a restore into `top_path`. Returns false after

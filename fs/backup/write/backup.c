@@ -28,10 +28,11 @@
 /* ---- the archive ---- */
 
 struct backup_request {
-    const char *command;   /* for messages */
-    const char *file;      /* local; "-" is standard output */
-    const char *directory; /* in the store */
-    struct index *index;   /* as for passes_run(); its link is the archive's */
+    const char *command;   /* the command's name, for messages */
+    const char *file;      /* the local archive to write; "-" is standard output */
+    const char *directory; /* the directory in the store to back up */
+    /* Index of the previous backup, or NULL; index->next places this archive in the chain. */
+    struct index *index;
     bool is_live;
     /* Appended to the name of an archive from which unreadable files are missing. */
     const char *incomplete_suffix;
@@ -300,9 +301,9 @@ struct command {
     struct index_cluster cluster;
     struct index index;
     struct index_file index_file;
-    uint64_t last_loss; /* for the next index; see struct index */
+    uint64_t last_loss; /* id of the last acknowledged data loss, to store in the new index */
     time_t began;
-    bool is_recorded; /* its outcome counts for status */
+    bool is_recorded; /* true if the outcome is recorded for `toystore status` */
     bool is_increment, is_piped;
 };
 

@@ -8,10 +8,10 @@
 enum { BACKUP_CLUSTER_SIZE = 65 };
 
 struct backup_options {
-    const char *file;      /* local; "-" is standard output */
-    const char *directory; /* in the store */
-    const char *index;     /* a local file; NULL: the archive belongs to no chain */
-    bool is_live;          /* reads the current files instead of taking a snapshot */
+    const char *file;      /* the local archive to write; "-" is standard output */
+    const char *directory; /* the directory in the store to back up */
+    const char *index; /* local index file for incremental backups; NULL for a standalone archive */
+    bool is_live;      /* true to read the current files instead of taking a snapshot */
 };
 
 /* Writes a tar backup of options->directory, and returns an exit status. Reads the client's

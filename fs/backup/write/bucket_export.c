@@ -21,7 +21,7 @@ struct exporter {
     struct bucket_export *export;
     struct copier *copier;
     struct bucket bucket;
-    struct row_cursor files; /* at or before the file of the current key */
+    struct row_cursor files; /* cursor in the scan, at or before the current key's file */
     bool has_settings_member;
 };
 

@@ -9,9 +9,10 @@
 struct bucket_export {
     struct copier *copier;
     struct bucket_stamps stamps;
-    uint64_t lists;   /* of removed versions, so far */
-    uint64_t members; /* so far, without those of data */
-    bool may_be_lost; /* the versions that are missing now; they are not listed as removed */
+    uint64_t lists;   /* number of lists of removed versions written so far */
+    uint64_t members; /* number of bucket members written so far, except data members */
+    /* True if missing object versions may be lost, and so are not listed as removed. */
+    bool may_be_lost;
 };
 
 /* Begins to archive S3 buckets. `stamps` is the backup index's table of archived versions. */

@@ -12,17 +12,19 @@
 #include "buckets/saved_key.h"
 
 struct bucket_stamps {
-    /* Borrowed. A row stays known until it is renewed, and is a candidate if it may be lost. */
+    /* The previous backup's index entries; borrowed. A row has `is_known` until its entry is
+     * replaced, and `is_candidate` if its version may be lost. */
     struct row_table *old;
     struct row_cursor cursor;
-    struct buf name;   /* of the current key's stamps, without the ID */
-    struct map of_key; /* the text of an ID -> struct old_stamp */
+    /* Common name prefix of the current S3 key's entries, without the version ID. */
+    struct buf name;
+    struct map of_key; /* the current key's old entries: version ID as text -> struct old_stamp */
     struct path_sorter renewed;
 };
 
 /* The parsed name of an index entry for a bucket or a version. The slices borrow from the name. */
 struct bucket_stamp_name {
-    struct slice bucket, key; /* `key` is empty for the settings */
+    struct slice bucket, key; /* `key` is empty in the entry for a bucket's settings */
     struct version_id id;
 };
 

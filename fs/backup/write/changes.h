@@ -9,8 +9,8 @@
 #include "backup/write/tree_scan.h"
 
 enum changes_scope {
-    CHANGES_MISSING,   /* every path that the scan lacks, or has as another kind */
-    CHANGES_IN_THE_WAY /* only paths that the scan has as another kind, and all below them */
+    CHANGES_MISSING,   /* every indexed path that is gone, or now has another file type */
+    CHANGES_IN_THE_WAY /* only paths that now have another file type, and all below them */
 };
 
 /* Finds the indexed paths within `scope` that a restore must delete before it extracts the copies.

@@ -23,12 +23,13 @@ struct pass {
     struct copier *copier;
     struct store_io *io;
     struct tree_scan *scan;
-    /* Inode number and part -> the stamp and the path of the member that hard links refer to. */
+    /* Inode number and overlay_part_of() -> stamp and path of the member that hard links refer
+     * to. */
     struct scratch_map links;
     uint8_t *buffer;
-    char *vanished;    /* the last directory that has vanished, or NULL */
+    char *vanished;    /* path of the last directory that vanished during the copy, or NULL */
     struct reply call; /* the last call, which has the cause of an error */
-    bool was_open;     /* the file of the current attempt */
+    bool was_open;     /* true if the current attempt has opened its file */
 };
 
 bool copier_can_continue(const struct copier *copier)

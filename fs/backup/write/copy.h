@@ -18,16 +18,17 @@
 struct copier {
     struct store_io *io;
     struct tar_output *output;
-    struct index *index; /* NULL: the archive belongs to no chain */
+    struct index *index; /* index for incremental backups; NULL for a standalone archive */
     const struct settings *settings;
-    struct store_client *client; /* these two are for increment_guard.h */
+    struct store_client *client; /* `client` and `directory` are for increment_guard_check() */
     const char *directory;
-    int refusal; /* its exit status; nothing is written after a refusal */
+    int refusal; /* exit status of increment_guard_check(); unless 0, nothing is written */
     const struct lost_files *lost;
-    struct path_map lacking; /* a set: the entries of BACKUP_LOST (format.h) */
+    /* Set of the lost paths that the archive lists in BACKUP_LOST (format.h). */
+    struct path_map lacking;
     struct progress progress;
-    unsigned failures; /* entries that could not be copied; each was printed */
-    uint64_t vanished; /* entries that were listed, but gone when they were to be read */
+    unsigned failures; /* number of entries that could not be copied, each already printed */
+    uint64_t vanished; /* number of entries that were listed, but gone when they were read */
 };
 
 /* Returns false once the cluster, the output or the temporary file has failed, or once the backup

@@ -7,7 +7,7 @@
 
 struct open_directory {
     struct vfs_node *node;
-    int error; /* why `node` is NULL */
+    int error; /* negative errno of the lookup, if `node` is NULL */
 };
 
 static void close_directories(struct copy_queue *queue, size_t depth)

@@ -10,21 +10,21 @@ enum { COPY_QUEUE_SIZE = 32 };
 struct copy_entry {
     char *path;
     struct row row;
-    uint64_t position;       /* of the row */
-    struct vfs_node *parent; /* NULL for the top, and if that directory has been removed */
-    struct reply found;      /* its lookup, which may be in progress */
+    uint64_t position;       /* position of `row` in its table, for row_table_store() */
+    struct vfs_node *parent; /* the entry's directory; NULL for the root, or if it was removed */
+    struct reply found;      /* result of the entry's lookup, which may be in progress */
 };
 
 /* The changed entries of a scan, prefetched. Starts zeroed, except for `scan` and `cursor.rows`. */
 struct copy_queue {
     const struct tree_scan *scan;
     struct row_cursor cursor;
-    uint64_t vanished; /* rows that the scan itself has marked so */
+    uint64_t vanished; /* number of rows that the scan had already marked ROW_VANISHED */
 
-    /* Private. */
+    /* The fields below are private. */
     struct copy_entry entries[COPY_QUEUE_SIZE];
     uint64_t started, taken, released;
-    struct open_directory *directories; /* by depth: those above the cursor */
+    struct open_directory *directories; /* the directories above the cursor, indexed by depth */
     size_t depth, capacity;
 };
 

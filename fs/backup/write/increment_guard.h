@@ -7,14 +7,14 @@
 
 /* The possible effects of the data losses that were acknowledged since the last backup. */
 struct new_losses {
-    bool may_take_names;    /* that the scan lacks */
-    bool may_take_versions; /* of S3 objects */
-    bool may_set_back;      /* any file */
+    bool may_take_names;    /* true if paths missing from the scan may be lost, not deleted */
+    bool may_take_versions; /* true if S3 object versions may be lost */
+    bool may_set_back;      /* true if any file may have reverted to an older version */
 };
 
 /* Refuses an incremental backup that could record lost files as deleted; returns an exit status.
  * Call it before the index changes and before anything is written, which a pipe cannot undo.
- * `has_buckets`: the chain has S3 settings or versions. `last_loss` is that of the index. */
+ * `has_buckets`: the chain has S3 settings or versions. `last_loss` is index.last_loss. */
 int increment_guard_check(struct store_client *client, const char *directory,
                           const struct tree_scan *scan, uint64_t last_loss, bool has_buckets,
                           struct new_losses *ret);

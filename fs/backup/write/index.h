@@ -13,17 +13,20 @@ enum { INDEX_CLUSTER_SIZE = 65 };
 
 /* Each release reads the formats up to its own. Both formats hold everything in struct index. */
 enum index_format {
-    INDEX_FORMAT_UNCHAINED, /* that of protocol version 5 */
+    INDEX_FORMAT_UNCHAINED, /* the older format, for clusters at protocol version 5 */
     INDEX_FORMAT_CHAINED
 };
 
 struct index {
-    struct row_table files;    /* the known ones, by clean path */
-    struct row_table versions; /* of S3 buckets; see bucket_stamps.h */
-    struct chain_link next;    /* of the next archive, without its id; chain 0: not chosen yet */
-    char cluster[INDEX_CLUSTER_SIZE]; /* its id; "" in the index of a release before 0.3.0 */
-    uint64_t last_loss; /* the id of the last one that was acknowledged before the backup, or 0 */
-    int64_t began_s;    /* when the backup began, if its confirmation is to record that; or 0 */
+    struct row_table files;    /* attributes of each file already backed up, by clean path */
+    struct row_table versions; /* entries for S3 settings and object versions (bucket_stamps.h) */
+    /* The next archive's place in the chain, without its id; next.chain is 0 until one is
+     * chosen. */
+    struct chain_link next;
+    char cluster[INDEX_CLUSTER_SIZE]; /* the cluster's id; "" if written before release 0.3.0 */
+    uint64_t last_loss; /* id of the last data loss acknowledged before the backup, or 0 */
+    /* Unix time at which a piped backup began, to record once it is confirmed; or 0. */
+    int64_t began_s;
 };
 
 /* Returns an empty backup index, which keeps its entries in `scratch`. */

@@ -8,9 +8,10 @@
 
 /* The cluster that a backup reads from. */
 struct index_cluster {
-    struct store_client *client; /* borrowed */
+    struct store_client *client; /* the connection to the cluster; borrowed */
     char id[INDEX_CLUSTER_SIZE];
-    enum index_format format; /* one that the release of its active protocol version reads */
+    /* Index format that releases at the cluster's protocol version can read. */
+    enum index_format format;
 };
 
 /* Reads the cluster's id and backup index format. Prints any failure; returns an exit status. */

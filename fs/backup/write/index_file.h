@@ -7,7 +7,7 @@
  * If INDEX.pending exists when a backup starts, it is unknown whether step 2 happened. That backup
  * merges both indexes, so its archive is correct with or without the previous one in the chain.
  *
- * Nothing tells a backup whether the reader of a pipe has kept the archive. It therefore ends after
+ * A backup cannot know whether the reader of a pipe has kept the archive. It therefore ends after
  * step 1, and leaves step 3 to index_file_confirm().
  *
  * Functions that fail have printed the reason. */
@@ -19,11 +19,12 @@
 #include "system/trusted_path.h"
 
 struct index_file {
-    const char *name, *directory;        /* borrowed */
-    const struct index_cluster *cluster; /* borrowed; NULL: not checked */
+    const char *name, *directory; /* the index file's name, and the backed-up directory; borrowed */
+    /* The cluster that the index must be from; borrowed. NULL: not checked. */
+    const struct index_cluster *cluster;
     struct trusted_entry path;
-    char *draft_name, *pending_name; /* in path.directory */
-    FILE *draft; /* INDEX.new, locked against other backups; NULL once it has been renamed */
+    char *draft_name, *pending_name; /* names of INDEX.new and INDEX.pending in path.directory */
+    FILE *draft; /* the open INDEX.new, locked against other backups; NULL once renamed */
 };
 
 /* Locks and reads the index of backups of `directory` in `cluster`; *ret has no stamps if the file

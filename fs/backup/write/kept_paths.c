@@ -1,4 +1,5 @@
-/* See kept_paths.h. A row is a candidate while it is in doubt. */
+/* Keeps lost files in a chain of backups; see kept_paths.h. A row has `is_candidate` set while its
+ * path may be lost. */
 #include "backup/write/kept_paths.h"
 
 #include "backup/write/row_join.h"
@@ -14,13 +15,13 @@ static bool is_older(const struct stamp *now, const struct stamp *known)
 }
 
 /* A loss sets a file back in the snapshots too. */
-static bool snapshot_has(struct store_io *past, const char *directory, const char *path,
+static bool snapshot_has(struct store_io *snapshot, const char *directory, const char *path,
                          const struct stamp *stamp)
 {
     struct reply reply = {0};
     char *whole = path_join(directory, path);
-    vfs_stat(past->vfs, (struct vfs_path){.text = whole}, reply_store, &reply);
-    bool has = store_io_wait(past, &reply) == 0 && reply.attr.st_ino == stamp->inode;
+    vfs_stat(snapshot->vfs, (struct vfs_path){.text = whole}, reply_store, &reply);
+    bool has = store_io_wait(snapshot, &reply) == 0 && reply.attr.st_ino == stamp->inode;
     struct stamp found = stamp_of(&reply.attr, 0);
     has = has && !is_older(&found, stamp);
     reply_clear(&reply);
@@ -30,12 +31,13 @@ static bool snapshot_has(struct store_io *past, const char *directory, const cha
 
 static void clear_by_snapshot(struct copier *copier, struct row_table *rows, uint64_t time_us)
 {
-    struct store_io past;
-    store_io_open_at(&past, copier->io->remote, time_us);
+    struct store_io snapshot;
+    store_io_open_at(&snapshot, copier->io->remote, time_us);
     for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);)
-        if (at.row->is_candidate && !store_io_failed(&past))
-            at.row->is_candidate = !snapshot_has(&past, copier->directory, at.path, &at.row->known);
-    store_io_close(&past);
+        if (at.row->is_candidate && !store_io_failed(&snapshot))
+            at.row->is_candidate =
+                !snapshot_has(&snapshot, copier->directory, at.path, &at.row->known);
+    store_io_close(&snapshot);
 }
 
 /* Clears the candidates whose known version a snapshot has. Every path of the index existed at its

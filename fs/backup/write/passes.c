@@ -17,8 +17,8 @@ struct passes {
     struct copier *copier;
     struct vfs_node *top;
     struct index *index;
-    struct tree_scan scan; /* the last one */
-    uint64_t scanned_ms;   /* when it ended */
+    struct tree_scan scan; /* the latest scan of the tree */
+    uint64_t scanned_ms;   /* when the latest scan ended */
     struct path_sorter deleted;
     struct bucket_export buckets;
 };

@@ -10,8 +10,8 @@ typedef const struct stamp *row_stamp_fn(const struct row *row);
 
 struct row_join {
     row_stamp_fn *offers, *seeks;
-    bool compares_content; /* stamps match by inode, size and mtime, and not by inode alone */
-    /* Runs in the order of the table for each row that seeks a stamp that any row offers. */
+    bool compares_content; /* true to match rows by inode, size and mtime; false by inode alone */
+    /* Called in table order for each row whose `seeks` key equals the `offers` key of any row. */
     void (*on_match)(void *arg, struct row_cursor *at);
     void *arg;
 };

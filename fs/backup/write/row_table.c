@@ -8,7 +8,7 @@
 /* A row as the table stores it. The rest of its path follows. */
 struct record {
     struct row row;
-    uint32_t shared_size; /* of the beginning that the path has in common with the previous one */
+    uint32_t shared_size; /* length of the prefix that the path shares with the previous one */
     uint32_t rest_size;
 };
 

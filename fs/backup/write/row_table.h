@@ -10,30 +10,32 @@
 #include "base/scratch.h"
 
 enum row_mark {
-    ROW_UNLISTED, /* the scan lacks the path */
+    ROW_UNLISTED, /* the scan did not find the path */
     ROW_UNCHANGED,
-    ROW_CHANGED,  /* to be copied */
-    ROW_VANISHED, /* listed, but gone or replaced by another kind when it was to be read */
-    ROW_LOST,     /* unreadable because of an acknowledged loss */
+    ROW_CHANGED,  /* the file is to be copied into the archive */
+    ROW_VANISHED, /* the file was listed, but gone or of another type when it was read */
+    ROW_LOST,     /* the file is unreadable because of an acknowledged data loss */
 };
 
-/* How the stamp `known` of a row relates to the file. */
+/* Where the indexed attributes of a row (row.known) come from. */
 enum row_stamp_state {
-    ROW_STAMP_INHERITED, /* it is from an earlier backup */
-    ROW_STAMP_OUTDATED,  /* the file differs from it, but had vanished when it was to be read */
-    ROW_STAMP_COPIED,    /* it belongs to a member of this archive */
+    ROW_STAMP_INHERITED, /* the indexed attributes are from an earlier backup */
+    ROW_STAMP_OUTDATED,  /* the file differs from the index, but vanished before it was read */
+    ROW_STAMP_COPIED,    /* the indexed attributes are those of a member of this archive */
 };
 
 struct row {
-    struct stamp known;  /* in the index, if `is_known` */
-    struct stamp seen;   /* by the scan. With VFS_LIST_NAMES, only inode and kind of a file */
-    uint64_t handle;     /* if `is_directory`; see tree_scan_open() */
+    struct stamp known; /* the file's attributes in the backup index; valid if `is_known` */
+    /* The attributes that the scan found; with VFS_LIST_NAMES, only a file's inode and type. */
+    struct stamp seen;
+    uint64_t handle;     /* if `is_directory`: offset of its saved handle, for tree_scan_open() */
     uint8_t mark;        /* enum row_mark */
     uint8_t stamp_state; /* enum row_stamp_state */
     bool is_known;
-    bool is_directory; /* that the scan has entered */
-    bool is_bucket;    /* if the scan lacks the path: when it was last listed */
-    bool is_candidate; /* for a decision that takes several passes, and false between these */
+    bool is_directory; /* true for a directory that the scan has entered */
+    bool is_bucket;    /* true if the path is an S3 bucket, or was one when last listed */
+    /* Temporary mark for a decision that takes several passes; otherwise false. */
+    bool is_candidate;
 };
 
 /* Rows in the order of their paths. Starts zeroed, except for `scratch`. */
@@ -58,7 +60,7 @@ static inline bool row_is_missing(const struct row *row)
 void row_table_append(struct row_table *rows, const char *path, const struct row *row);
 /* Overwrites the row at a cursor's `position`. */
 void row_table_store(struct row_table *rows, uint64_t position, const struct row *row);
-/* Leaves the table empty and usable. Accepts a zeroed one. */
+/* Frees the rows, and leaves the table empty and usable. Accepts a zeroed one. */
 void row_table_free(struct row_table *rows);
 
 /* Reads a table. It holds the current row and those of its ancestors, and stores each one that the
@@ -68,12 +70,12 @@ void row_table_free(struct row_table *rows);
  */
 struct row_cursor {
     struct row_table *rows;
-    struct row *row; /* NULL before the first one and at the end */
+    struct row *row; /* the current row; NULL before the first one and at the end */
     const char *path;
     uint64_t position;
-    size_t depth; /* the number of rows that it holds */
+    size_t depth; /* number of rows held: the current one and its ancestors */
 
-    /* Private. */
+    /* The fields below are private. */
     struct row_level *levels;
     size_t capacity;
     uint64_t next;
@@ -87,7 +89,7 @@ struct row *row_cursor_seek(struct row_cursor *at, const char *path);
 /* Returns the row of the directory `steps` levels above the cursor's path (0: the row of that path
  * itself), or NULL if that is above the root. */
 struct row *row_cursor_above(const struct row_cursor *at, size_t steps);
-/* Returns a second cursor, whose first row is the next one of `at`. */
+/* Returns a second cursor, which starts at the row after the current row of `at`. */
 struct row_cursor row_cursor_fork(const struct row_cursor *at);
 /* Frees the storage of the rows before the cursor. The caller must not have changed them. */
 void row_cursor_discard_passed(const struct row_cursor *at);

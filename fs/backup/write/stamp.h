@@ -10,14 +10,19 @@
 
 #include <sys/stat.h>
 
-/* A stamp of zeros matches no file and no kind of file. */
+/* The attributes by which a backup detects a changed file. All zeros match no file and no file
+ * type. */
 struct stamp {
     uint64_t inode, size, links;
     int64_t ctime_ns, mtime_ns;
     uint32_t mode;
     uint32_t content_version; /* changes with each write, even if mtime and ctime do not */
-    bool is_kept;             /* the store lacks the path, but may have lost it; see kept_paths.h */
-    bool is_set_back;         /* the chain has a later version than this one; see kept_paths.h */
+    /* True if the path is missing but may be lost, so it is not listed as deleted
+     * (kept_paths.h). */
+    bool is_kept;
+    /* True if data loss has reverted the file, so earlier archives have a newer version
+     * (kept_paths.h). */
+    bool is_set_back;
 };
 
 struct stamp stamp_of(const struct stat *attr, uint32_t content_version);

@@ -20,7 +20,7 @@ struct scanner {
     struct tree_scan *scan;
     struct tree_scan_options options;
     struct walk walk;
-    struct row_cursor old; /* at the first row that the new table has not passed */
+    struct row_cursor old; /* cursor in the old table, at the first row not yet merged */
     struct buf handle;
     enum { SNAPSHOT_UNCHECKED, SNAPSHOT_COMPLETE, SNAPSHOT_AUTOMATIC } snapshot;
 };

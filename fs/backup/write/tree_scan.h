@@ -11,25 +11,29 @@
 
 struct tree_scan_options {
     enum vfs_list_detail detail;
-    const struct lost_files *lost; /* marks these files instead of failing on them; may be NULL */
-    /* A directory that has settings gets another stamp, so that an incremental backup notices when
-     * it loses them. May be NULL. */
+    /* Files acknowledged as lost, to mark instead of failing on them; may be NULL. */
+    const struct lost_files *lost;
+    /* The cluster's quotas and storage classes, or NULL. A directory that has any gets a different
+     * stamp, so that an incremental backup notices when they are removed. */
     const struct settings *settings;
-    /* Names sockets, which are always left out, and counts the omissions of an automatic snapshot
-     * as errors. Marks directories with settings as changed: every archive has all settings. */
+    /* True for a backup's first scan, which reports skipped sockets, and counts the omissions of an
+     * automatic snapshot as errors. It also marks directories with a quota or class as changed,
+     * because every archive has all settings. */
     bool is_first_pass;
 };
 
 /* The result of one walk over the tree that is backed up. A zeroed scan can be freed. */
 struct tree_scan {
     struct store_io *io;
-    struct row_table *rows; /* borrowed */
+    struct row_table *rows; /* the table that the scan has filled; borrowed */
     enum vfs_list_detail detail;
-    bool top_is_stored; /* false for a root directory whose attributes nobody has set */
-    unsigned errors;    /* each was printed; unless 0, a missing path proves nothing */
-    /* Numbers of rows, by which a step can tell that it has nothing to do. */
+    bool top_is_stored; /* false for the store's root if its attributes were never set */
+    unsigned errors; /* number of errors, each printed; unless 0, a missing path may still exist */
+    /* Numbers of rows that are in the index, are reverted by data loss, and are S3 buckets. A step
+     * that concerns such rows is skipped if there are none. */
     uint64_t known_count, set_back_count, bucket_count;
-    uint64_t replaced_count; /* known, but missing, of another kind, or another directory */
+    /* Indexed paths that are missing, of another type, or another directory. */
+    uint64_t replaced_count;
     struct scratch_array handles;
 };
 
