@@ -24,7 +24,7 @@ void bucket_each_key(struct bucket *bucket, void (*visit)(void *arg, const struc
 /* The keys of one bucket, each with its digest (format/buckets.h). */
 struct key_digests {
     struct sorter unsealed;
-    struct scratch_buf keys; /* a list of strings, in ascending order */
+    struct scratch_buf keys; /* the S3 keys, as a list of strings in ascending order */
     struct scratch_rows digests;
 };
 

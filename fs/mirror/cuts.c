@@ -129,9 +129,9 @@ static bool name_parts(struct store_client *client, struct stored_settings *stor
 
 struct edit {
     const struct run *run;
-    const struct cut *kept; /* NULL: release the snapshots in `state` */
+    const struct cut *kept; /* the snapshot to rename and keep; NULL: release those in `state` */
     enum cut_state state;
-    uint32_t mirror; /* that `kept` belongs to afterwards */
+    uint32_t mirror; /* id of the mirror that `kept` belongs to afterwards */
 };
 
 static bool edit_names(struct store_client *client, struct stored_settings *stored, void *arg)

@@ -7,8 +7,9 @@
 #include "mirror/run.h"
 
 struct cut {
-    struct mirror_name name; /* name.cut is 0 if there is no such cut */
-    uint64_t time_us;        /* of the snapshot */
+    /* The snapshot's parsed name; name.cut is 0 if there is no such snapshot. */
+    struct mirror_name name;
+    uint64_t time_us; /* the snapshot's time */
 };
 
 struct cuts {

@@ -16,13 +16,15 @@
 
 enum {
     READ_SIZE = 256 * 1024,
-    INPUT_MAX = 1 << 20, /* more than a frame */
+    INPUT_MAX = 1 << 20, /* most unparsed bytes to buffer; more than a frame */
     QUEUED_MAX = 1 << 20,
     PING_MS = 5000,
     SILENCE_MS = 120000,
-    GREETING_MS = 30000, /* on a terminal, SILENCE_MS: the user may be typing a password */
+    /* Wait for the peer's greeting; on a terminal SILENCE_MS applies, because the user may be
+     * typing a password. */
+    GREETING_MS = 30000,
     CHILD_END_MS = 5000,
-    BURST_MS = 100, /* of a limited rate */
+    BURST_MS = 100, /* with a rate limit, a burst is this much time's worth of bytes */
     QUOTED_MAX = 60
 };
 
@@ -31,8 +33,8 @@ enum link_state { LINK_OPEN, LINK_CLOSED, LINK_SILENT, LINK_DAMAGED };
 struct link {
     const struct run *run;
     struct store_face face;
-    const char *peer; /* for messages */
-    pid_t child;      /* 0 on the receiver */
+    const char *peer; /* name of the other side, for messages */
+    pid_t child;      /* the command that reaches the receiver; 0 on the receiver */
     int from, to;
     enum link_state state;
     bool greeted, broken_pipe;
@@ -40,16 +42,16 @@ struct link {
     uint64_t heard_ms;
 
     struct buf input, output;
-    size_t taken, sent; /* of these two */
+    size_t taken, sent; /* bytes consumed of `input`, and written of `output` */
     struct stream_decoder decoder;
-    struct scratch_buf long_bytes; /* see link_take_bytes() */
-    uint64_t position;             /* of the next frame to send */
+    struct scratch_buf long_bytes; /* payload of the last long message, for link_take_bytes() */
+    uint64_t position;             /* stream position of the next frame to send */
 
     uint64_t rate;
-    double sendable_ms; /* when the bytes sent so far are within the rate */
+    double sendable_ms; /* time from which the rate limit allows more bytes */
 
     uint64_t ping_timer;
-    bool ping_idle; /* no request to the node is in progress */
+    bool ping_idle; /* true if no liveness request to the node is in progress */
 };
 
 /* ---- signals ---- */

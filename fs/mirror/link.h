@@ -28,7 +28,7 @@ void link_send_long(struct link *link, enum message_type type, struct scratch_bu
 bool link_try_receive(struct link *link, struct message *ret);
 /* Like link_try_receive(), but stops the run if the link is broken. */
 struct message link_receive(struct link *link);
-/* Like link_receive(), for a message of one type. */
+/* Like link_receive(), but also stops the run unless the message has this `type`. */
 struct message link_expect(struct link *link, enum message_type type);
 /* Returns the payload of the last received message, whose type must be message_is_long(). The
  * caller frees it. */
@@ -39,9 +39,9 @@ struct scratch_buf link_take_bytes(struct link *link);
  */
 void link_catch_signals(bool on);
 
-/* Stops the run with the reason why the link is broken. */
+/* Prints why the link is broken, and exits the process. */
 [[noreturn]] void link_stop(struct link *link);
-/* Stops the run because the other side has broken the rules of the stream. */
+/* Prints that the other side has violated the stream protocol, and exits the process. */
 [[noreturn]] void link_stop_malformed(const struct link *link);
 
 #endif

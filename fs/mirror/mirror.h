@@ -8,21 +8,21 @@
 #include "client/client.h"
 
 struct send_options {
-    const char *directory; /* a clean path in the store */
+    const char *directory; /* clean path of the source directory in the store */
     const char *state_file;
-    char **command;     /* starts the receiver; ends with NULL */
-    uint64_t rate;      /* the limit in bytes per second, or 0 */
-    uint32_t overwrite; /* see overwrite_code_parse(); 0: none */
+    char **command;     /* argv of the command that starts the receiver; ends with NULL */
+    uint64_t rate;      /* bandwidth limit in bytes per second; 0: none */
+    uint32_t overwrite; /* --overwrite code, to replace another source's mirror; 0: none */
 };
 
 struct receive_options {
-    const char *directory; /* a clean path in the store */
+    const char *directory; /* clean path of the target directory in the store */
     bool discard_changes;
-    bool promote;   /* fails over, and needs no sender */
-    bool lifecycle; /* with `promote`: activates the lifecycle rules of buckets */
+    bool promote;   /* true to fail over to this side, which needs no sender */
+    bool lifecycle; /* with `promote`: true to activate the lifecycle rules of S3 buckets */
     bool demote;
-    bool force;         /* with `demote`: even if this side was promoted last */
-    uint32_t overwrite; /* as for the sender */
+    bool force;         /* with `demote`: true to demote even if this side was promoted last */
+    uint32_t overwrite; /* --overwrite code, to replace another source's mirror; 0: none */
 };
 
 /* Mirrors the directory's current state, after finishing any interrupted transfer. */

@@ -15,10 +15,11 @@
 
 struct run {
     struct store_client *client;
-    const char *directory;   /* a normalized key */
-    struct mirror_name name; /* of this side's snapshots; `mirror` is 0 until it is known */
+    const char *directory; /* the mirrored directory, as a normalized key */
+    /* Template for this side's snapshot names; name.mirror is 0 until known. */
+    struct mirror_name name;
     char cluster[65];
-    /* The receiver's; NULL on the sender: */
+    /* The next two fields are set on the receiver, and NULL on the sender. */
     const struct receive_options *options;
     struct receiver_lock *lock;
 };
@@ -33,8 +34,8 @@ void run_record_end_of(const struct store_client *client, const struct send_opti
 /* Records the sender's exit status in the cluster now, for a caller that skips run_exit(). */
 void run_record_end(int status);
 
-uint32_t run_random_id(void); /* never 0 */
-uint64_t run_now_ms(void);    /* monotonic */
+uint32_t run_random_id(void); /* returns a random id, which is never 0 */
+uint64_t run_now_ms(void);    /* reads the monotonic clock */
 /* Serves the connection to the node, and all timers, until *done. */
 void run_until(const struct run *run, const bool *done);
 void run_sleep(const struct run *run, unsigned ms);

@@ -1,4 +1,5 @@
-/* The scanned trees (client/scan/scanned_tree.h) of a run, with the mirror's messages. */
+/* Opens the directory trees (client/scan/scanned_tree.h) that a mirror run reads, and prints the
+ * mirror's advice when a call on one fails. */
 #ifndef TOYSTORE_FS_MIRROR_TREES_H
 #define TOYSTORE_FS_MIRROR_TREES_H
 

@@ -13,7 +13,9 @@ struct window {
     struct {
         struct reply reply;
         const struct tree *tree;
-        uint32_t entry, object; /* `object` is TREE_NONE unless the call changes its names */
+        /* `entry` is named in errors; `object` is the file whose names the call changes, or
+         * TREE_NONE. */
+        uint32_t entry, object;
     } calls[WINDOW_SIZE];
     size_t started, finished;
 };

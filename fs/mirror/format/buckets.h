@@ -13,15 +13,15 @@ enum { BUCKET_SLOTS_MAX = 1 << 22, BUCKET_BATCH_KEYS_MAX = 256 };
 /* ---- BUCKETS ---- */
 
 struct listed_bucket {
-    uint32_t entry;   /* of the cut's tree */
-    const char *path; /* below the top of that tree, from PATHS; or NULL */
+    uint32_t entry;   /* index of the bucket's directory in the tree that is being sent */
+    const char *path; /* path within the mirrored tree, from the PATHS message; or NULL */
     struct bucket_settings settings;
 };
 
 struct bucket_list {
     struct listed_bucket *items;
     size_t count;
-    struct blob *encoded, *paths; /* the items borrow from these */
+    struct blob *encoded, *paths; /* the BUCKETS and PATHS messages, from which the items borrow */
 };
 
 void bucket_list_append(struct buf *out, uint32_t entry, struct slice settings);
@@ -51,7 +51,7 @@ bool key_batch_decode(struct slice bytes, struct key_batch *ret);
 void key_batch_clear(struct key_batch *batch);
 
 struct wanted_version {
-    size_t key, version; /* positions in the batch, and in that key */
+    size_t key, version; /* index of the key in its batch, and of the version in that key */
 };
 
 void wanted_version_append(struct buf *out, struct wanted_version wanted);

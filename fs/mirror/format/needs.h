@@ -6,7 +6,7 @@
 #include "tree/tree.h"
 
 struct needs {
-    struct entry_list entries; /* ascending */
+    struct entry_list entries; /* the files' indexes in the tree, in ascending order */
     struct scratch_rows offsets;
 };
 

@@ -30,15 +30,19 @@ struct plan_text {
 
 /* How the receiver obtains one file or directory. Of hard links, only the first uses its item. */
 struct plan_item {
-    uint32_t origin;         /* a primary of the base; TREE_NONE: the object is created */
-    uint32_t basis;          /* a regular file of the base whose ranges a created file may keep */
-    bool described;          /* its attributes are to be set; always true if it is created */
-    bool has_xattrs;         /* for the maker of a plan: `xattrs` have been read */
-    struct plan_text xattrs; /* if described; see plan_xattrs_encode() */
-    struct plan_text target; /* of a created symbolic link */
+    /* Entry of the receiver's old tree (its first hard link) to reuse; TREE_NONE: create the
+     * object. */
+    uint32_t origin;
+    /* Regular file in the receiver's old tree from which a created file may copy ranges. */
+    uint32_t basis;
+    bool described;  /* true if the plan sets the object's attributes; always if it is created */
+    bool has_xattrs; /* while a plan is built: true once `xattrs` have been read */
+    /* Extended attributes, from plan_xattrs_encode(); only if `described`. */
+    struct plan_text xattrs;
+    struct plan_text target; /* target of a symbolic link that is created */
 };
 
-/* An item for each entry of a tree. At first they have no origin and no basis. */
+/* A struct plan_item for each entry of a tree. At first, none has an origin or a basis. */
 struct plan_items {
     struct scratch_rows rows;
     struct scratch_buf texts;
@@ -64,8 +68,11 @@ void plan_xattrs_encode(const struct vfs_xattr *xattrs, size_t count, struct buf
 /* The tree that a mirror's receiver is to have, and how to build it. A zeroed plan can be freed. */
 struct plan {
     struct tree tree;
-    struct plan_items items;     /* their `texts` are the whole encoded plan */
-    struct entry_map successors; /* for each primary of the base: its primary in `tree` */
+    /* How to obtain each entry; items.texts holds the whole encoded plan. */
+    struct plan_items items;
+    /* Entry of the receiver's old tree -> the entry of `tree` that reuses it; of hard links, only
+     * the first. */
+    struct entry_map successors;
 };
 
 /* Appends to `out` a mirror plan: the delta that turns `base` into `tree`. items[i] says how to

@@ -17,9 +17,9 @@ struct decoder {
     const struct tree *base;
     struct plan *plan;
     struct scratch_reader reader;
-    struct cursor *cursor; /* the reader's */
-    uint32_t directory;    /* of the next record; TREE_NONE: there is none */
-    struct tree_name name; /* of the next record */
+    struct cursor *cursor; /* the cursor of `reader` */
+    uint32_t directory;    /* directory of the next record; TREE_NONE after the last record */
+    struct tree_name name; /* entry name in the next record */
 };
 
 static void require(struct decoder *decoder, bool condition)

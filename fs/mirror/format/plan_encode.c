@@ -5,8 +5,8 @@ struct encoder {
     const struct tree *base, *tree;
     const struct plan_items *items;
     struct scratch_buf *out;
-    struct buf record; /* that is being encoded */
-    struct buf room;   /* for a text */
+    struct buf record; /* the record that is being encoded */
+    struct buf room;   /* buffer for an item's extended attributes or link target */
 };
 
 static void put_text(struct encoder *encoder, struct plan_text text)

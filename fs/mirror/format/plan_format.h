@@ -5,7 +5,7 @@
 #include "client/codec.h"
 #include "mirror/format/plan.h"
 
-/* Sent and stored: never renumber. */
+/* The action of one record of a mirror's plan. The values are sent and stored: never renumber. */
 enum plan_action { PLAN_REMOVE, PLAN_REUSE, PLAN_UPDATE, PLAN_CREATE, PLAN_LINK };
 
 #endif

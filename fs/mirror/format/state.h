@@ -13,8 +13,9 @@ enum { STATE_SIZE_MAX = TOYSTORE_KEY_SIZE_MAX + 200 };
 
 struct state {
     uint32_t mirror;
-    /* The version digest of a cut (0: none). It saves reading that cut if nothing has changed.
-     * Until there is a cut, `digest` is the source_digest() of the source of the first run. */
+    /* The id of a sent snapshot (0: none), and the digest of its files' versions, which saves
+     * reading that snapshot if nothing has changed. Until there is one, `digest` is the
+     * source_digest() of the source of the first run. */
     uint32_t cut;
     uint64_t digest;
     char directory[TOYSTORE_KEY_SIZE_MAX + 1];

@@ -59,7 +59,7 @@
 
 enum { STREAM_FRAME_BYTES_MAX = 256 * 1024 };
 
-/* Never renumber. */
+/* The message types of the mirror stream. The values are sent: never renumber. */
 enum message_type {
     MESSAGE_PING,
     MESSAGE_HELLO,
@@ -99,8 +99,8 @@ void stream_encode(struct buf *out, uint64_t *position, const struct message *fr
 
 struct stream_decoder {
     uint64_t position;
-    struct buf bytes;       /* of the message so far */
-    enum message_type type; /* of an incomplete message; otherwise MESSAGE_PING */
+    struct buf bytes;       /* payload of the current message, as received so far */
+    enum message_type type; /* type of the incomplete message; MESSAGE_PING if there is none */
 };
 
 /* Returns true for message types whose size grows with the tree. They are never whole in memory. */
@@ -118,7 +118,7 @@ enum stream_verdict stream_decode(struct stream_decoder *decoder, struct slice *
                                   struct message *ret);
 
 struct hello {
-    uint32_t mirror; /* from the state file, or new */
+    uint32_t mirror; /* the mirror's id, from the sender's state file or newly chosen */
     char directory[TOYSTORE_KEY_SIZE_MAX + 1];
     /* The snapshots that the sender has of this directory, in all of its mirrors. */
     struct {
@@ -128,9 +128,11 @@ struct hello {
     } offers[SNAPSHOT_NAMES_MAX];
     size_t offer_count;
     struct source source;
-    uint32_t overwrite; /* the sender's --overwrite, or 0 */
+    uint32_t overwrite; /* the sender's --overwrite code, or 0 */
     bool knows_buckets;
-    bool narrows_top; /* see send/top_access.h */
+    /* True if the sender restricts the root's permissions to the users that its parent directories
+     * admit (send/top_access.h). */
+    bool narrows_top;
 };
 
 /* Encodes a HELLO message into the empty buffer `out`, from which the result borrows. */

@@ -14,16 +14,18 @@
 
 /* What happens to an entry of the directory. */
 struct move {
-    struct plan_id slot;        /* the slot that it has or moves to, or none */
-    struct found_id next_spare; /* see struct supply */
-    bool touched;               /* a directory whose entries have changed */
+    struct plan_id slot;        /* the staging slot that the entry is in or moves to, or none */
+    struct found_id next_spare; /* next entry in the list that starts at supply.spare */
+    bool touched;               /* true for a directory whose entries have changed */
 };
 
 /* How an entry of the plan gets its object. */
 struct supply {
     struct found_id
-        spare;   /* of a primary: the first of its entries that have neither place nor slot */
-    bool filled; /* it is in its place, or its slot has or will have the object */
+        /* For an object's first hard link: head of the list of its existing names that are neither
+         * in place nor assigned a staging slot. */
+        spare;
+    bool filled; /* true if the name is in place, or its staging slot has or will get the object */
 };
 
 struct applier {

@@ -16,8 +16,9 @@ enum finding { FINDING_UNKNOWN, FINDING_INTACT, FINDING_ALTERED, FINDING_MODIFIE
 
 /* What the comparison needs to know about an entry of the directory only while it runs. */
 struct evidence {
-    struct base_id origin; /* its primary in the base, or none */
-    enum finding finding;  /* FINDING_UNKNOWN unless it has an origin or was staged */
+    struct base_id origin; /* the file's first hard link in the last received snapshot, or none */
+    /* Result of comparing the file; FINDING_UNKNOWN unless it has an origin or was staged. */
+    enum finding finding;
 };
 
 struct comparer {

@@ -16,41 +16,48 @@
 enum { COMPARISON_NAMED_MAX = 20 };
 
 enum comparison_mode {
-    COMPARISON_COMPLETE, /* the directory must be the plan's tree */
-    COMPARISON_UNDER_WAY /* it may be anywhere between the base and the plan's tree */
+    COMPARISON_COMPLETE, /* the directory must equal the planned tree */
+    COMPARISON_UNDER_WAY /* the directory may be partly updated to the planned tree */
 };
 
 /* The state that the receiver's directory is to reach. */
 struct goal {
-    struct scanned_tree *base; /* it has no top if the receiver has no cut yet */
+    /* The last received snapshot; base->top is NULL if there is none yet. */
+    struct scanned_tree *base;
     struct plan plan;
     struct journal journal;
-    const struct kept_buckets *kept; /* these may be there too */
+    /* Removed S3 buckets that object locks keep, and that may also exist. */
+    const struct kept_buckets *kept;
 };
 
-/* What the comparison has learned about an entry of the directory. */
+/* The comparison's result for one entry of the receiver's directory. */
 struct comparison_of_found {
-    struct plan_id object; /* the primary whose contents it has, or none */
-    struct plan_id place;  /* the name of `object` that it has already, or none */
+    /* The planned file (its first hard link) whose contents the entry has, or none. */
+    struct plan_id object;
+    struct plan_id place; /* the planned name of `object` at which the entry already is, or none */
 };
 
-/* What the comparison has learned about an entry of the plan. */
+/* The comparison's result for one entry of the planned tree. */
 struct comparison_of_plan {
-    struct found_id instance; /* of a primary: an entry with its contents, or none */
-    bool altered;             /* of a primary: its attributes were changed locally */
-    bool present;             /* some entry of the directory is in this place */
+    /* An existing entry with the planned contents, or none; set only for a file's first hard
+     * link. */
+    struct found_id instance;
+    /* True if the attributes were changed on the receiver; set only for a file's first hard
+     * link. */
+    bool altered;
+    bool present; /* true if an entry of the receiver's directory is at this planned name */
 };
 
 struct comparison {
     const struct goal *goal;
     struct scanned_tree *found;
     enum comparison_mode mode;
-    struct found_id staging; /* the staging directory, or none */
+    struct found_id staging; /* the staging directory's entry in `found`, or none */
     struct scratch_rows of_found, of_plan;
 
     bool times_differ;
     size_t change_count;
-    char *changes[COMPARISON_NAMED_MAX]; /* messages */
+    char *changes[COMPARISON_NAMED_MAX]; /* a message for each of the first local changes */
 };
 
 /* Matches a mirror's target directory, scanned as `found`, with the desired tree in `goal`, and

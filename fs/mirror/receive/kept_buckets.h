@@ -15,10 +15,10 @@
 
 struct comparison;
 
-/* Starts zeroed. */
+/* The S3 buckets that the source has removed, but that object locks keep here. Starts zeroed. */
 struct kept_buckets {
-    struct map files; /* a set of FILEIDs */
-    size_t new_count; /* of those that this run was the first to keep */
+    struct map files; /* set of the FILEIDs of the buckets' directories */
+    size_t new_count; /* number of buckets that this run was the first to keep */
 };
 
 /* Loads the set of removed buckets that remain because of locked versions. Call it once, with the

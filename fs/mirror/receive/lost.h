@@ -1,9 +1,10 @@
-/* Files of the receiver's last cut that its cluster has lost.
+/* Finds the files of the last received snapshot (the *cut*) that the receiver's cluster has lost.
  *
  * Listings and versions do not show that a file's data is gone, so the cluster's record of losses
- * (PROTOCOL 18) says where to look, and reading decides. NOTE_LOSSES has the number of the last
- * loss that is *settled*: the cut has no unreadable file because of it. Acknowledging a loss does
- * not settle it. If the record does not lead to the files, all files are read. */
+ * (protocol/losses.md#recording-a-loss) says where to look, and reading decides. NOTE_LOSSES has
+ * the number of the last loss that is *settled*: the cut has no unreadable file because of it.
+ * Acknowledging a loss does not settle it. If the record does not lead to the files, all files are
+ * read. */
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_LOST_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_LOST_H
 
@@ -15,7 +16,7 @@ enum suspicion { SUSPECT_NOTHING, SUSPECT_PATHS, SUSPECT_EVERYTHING };
 /* The mirrored files that data loss on the receiver may have affected, and that need a check. */
 struct suspects {
     enum suspicion scope;
-    struct buf paths; /* SUSPECT_PATHS: relative to the directory; each ends with a NUL */
+    struct buf paths; /* with SUSPECT_PATHS: NUL-terminated paths within the mirrored directory */
     uint64_t last_loss;
 };
 
@@ -40,7 +41,7 @@ void lost_remove_names(struct scanned_tree *base);
 /* Before a failover, records a data loss if the receiver's snapshot `base` may lack files. No run
  * can then delete the former source's copies until the loss is acknowledged (loss_guard.h). */
 void lost_guard_former_source(const struct scanned_tree *base, const struct suspects *suspects);
-/* Prints that the receiver has lost this file, and what follows from that. */
+/* Prints that the receiver has lost this file, and the consequences. */
 void lost_report(const struct scanned_tree *base, uint32_t entry);
 
 #endif

@@ -11,7 +11,7 @@
 enum { PIECE_SIZE = 1 << 20 };
 
 struct note {
-    struct scanned_tree scanned; /* its top is the hidden directory */
+    struct scanned_tree scanned; /* rooted at the hidden directory of the state files */
     char name[64];
     struct reply reply;
 };

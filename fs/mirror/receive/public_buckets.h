@@ -1,4 +1,4 @@
-/* Says which S3 buckets a plan makes public on the receiver. */
+/* Warns of the S3 buckets that a mirror update makes public on the receiver. */
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_PUBLIC_BUCKETS_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_PUBLIC_BUCKETS_H
 

@@ -11,22 +11,22 @@
 #include <stdlib.h>
 
 enum {
-    BATCH_VERSIONS = 10000, /* of deleted keys, in memory at once */
-    KEYS_AHEAD = 64         /* whose versions or visible files are being read */
+    BATCH_VERSIONS = 10000, /* most versions of deleted keys in memory at once */
+    KEYS_AHEAD = 64         /* keys whose versions or visible files are prefetched */
 };
 
 struct bucket_receiver {
     const struct run *run;
     struct link *link;
     struct import import;
-    struct bucket base; /* the same bucket in the last cut; its node is NULL if there is none */
-    struct key_digests digests;   /* of the own keys */
-    struct scratch_map described; /* a set: the keys that the sender has described */
+    struct bucket base; /* the bucket in the last received snapshot; its node is NULL if absent */
+    struct key_digests digests;   /* digests of the keys that the receiver has */
+    struct scratch_map described; /* set of the keys that the sender has described */
     bool asks_before_deleting;
     bool suspects_loss, has_found_loss;
     struct key_batch batch;
     struct key_import keys[BUCKET_BATCH_KEYS_MAX];
-    struct map lost; /* a set of pointers: the versions in `keys` that only the source has lost */
+    struct map lost; /* set of pointers to the versions in `keys` that only the source has lost */
 };
 
 /* ---- progress ---- */

@@ -16,13 +16,14 @@ struct cut_buckets {
     struct link *link;
     uint32_t cut;
     struct bucket_list list;
-    bool asks_before_deleting; /* with SURPLUS (format/stream.h) */
-    uint64_t refusals;         /* changes that locks have refused for the first time */
+    /* True if the sender must approve deletions of object versions (SURPLUS in format/stream.h). */
+    bool asks_before_deleting;
+    uint64_t refusals; /* number of changes that object locks have refused for the first time */
 };
 
 enum bucket_progress {
-    BUCKETS_NONE,    /* the cut has none */
-    BUCKETS_AWAITED, /* nothing of them has been imported */
+    BUCKETS_NONE,    /* the snapshot being received has no S3 buckets */
+    BUCKETS_AWAITED, /* the import of the snapshot's buckets has not begun */
     BUCKETS_BEGUN    /* the plan has been applied, and locked versions may have been imported */
 };
 enum bucket_progress receive_buckets_progress(const struct run *run, uint32_t cut);

@@ -18,8 +18,8 @@
 
 struct receiver {
     struct run run;
-    struct cut cut;           /* the last confirmed one; name.cut is 0 if there is none */
-    struct scanned_tree base; /* of `cut`; see receiver_base() */
+    struct cut cut; /* the last completely received snapshot; name.cut is 0 if there is none */
+    struct scanned_tree base; /* the tree of the snapshot `cut`; use receiver_base() */
     struct cut_buckets buckets;
     struct kept_buckets kept;
 };

@@ -21,7 +21,8 @@ enum {
     VALID_MS = 10000,
     TAKEOVER_MS = 15000,
     POLL_MS = 100,
-    RENEWALS_AWAITED = 2, /* a receiver whose sender was killed just now needs a moment to end */
+    /* Renewals to wait out: a receiver whose sender was just killed takes time to exit. */
+    RENEWALS_AWAITED = 2,
     TRIES_MAX = 3,
     VALUE_SIZE = 100
 };
@@ -32,7 +33,7 @@ struct receiver_lock {
     char key[64], machine[64], own[VALUE_SIZE];
     int socket;
 
-    /* The last request. */
+    /* The state and result of the last request for the lock record. */
     bool idle;
     enum toystore_status status;
     struct toystore_op version;

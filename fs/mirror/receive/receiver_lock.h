@@ -10,8 +10,9 @@
 #include "mirror/run.h"
 
 enum receiver_lock_manner {
-    RECEIVER_LOCK_YIELDS,  /* stops the run if another receiver is at work */
-    RECEIVER_LOCK_PREEMPTS /* takes the lock from that receiver, and waits until it has stopped */
+    RECEIVER_LOCK_YIELDS, /* exit if another receiver holds the lock and is active */
+    /* Take the lock from another receiver, and wait until that has stopped. */
+    RECEIVER_LOCK_PREEMPTS
 };
 
 struct receiver_lock *receiver_lock_acquire(const struct run *run,

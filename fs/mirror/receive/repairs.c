@@ -11,10 +11,11 @@ struct repairer {
     const struct comparison *comparison;
     struct scanned_tree *base;
     const struct tree *live;
-    struct plan_items of_base, of_live; /* by the entries of these two trees */
-    struct entry_map lost;              /* each primary of the base that is lost -> itself */
-    struct entry_map substitutes;       /* such a primary -> the live one that takes its place */
-    /* The live primaries that take the place of files that the base does not list, because they are
+    /* Plan items, indexed by the entries of `base` and of `live`. */
+    struct plan_items of_base, of_live;
+    struct entry_map lost;        /* each lost file of `base` (its first hard link) -> itself */
+    struct entry_map substitutes; /* a lost file of `base` -> the live file that replaces it */
+    /* The live files that take the place of files that the base does not list, because they are
      * corrupt. The key is the parent in the base and the name, so they are sorted as in a tree. */
     struct sorter additions;
 };
@@ -118,7 +119,7 @@ static void decide(struct repairer *repairer)
 struct repaired {
     struct tree tree;
     struct plan_items items;
-    struct entry_map numbers; /* an entry of the base -> its number in `tree` */
+    struct entry_map numbers; /* an entry of the last received snapshot -> its index in `tree` */
 };
 
 /* Adds a name for the live file `file`. `parent` is a directory of the base. */

@@ -13,11 +13,11 @@ struct stage {
     struct scanned_tree *base;
     const struct plan *plan;
     char *path;
-    struct scanned_tree scanned; /* of the staging directory */
+    struct scanned_tree scanned; /* access to the staging directory */
     struct window window;
-    struct node_cache directories; /* the new ones, by their entries in the plan */
-    struct entry_map homes;        /* for each new entry: the nearest ancestor that is not new */
-    uint32_t home;                 /* the one that was looked up last */
+    struct node_cache directories; /* nodes of the new directories, by their entries in the plan */
+    struct entry_map homes;        /* a new entry -> its nearest ancestor that already exists */
+    uint32_t home; /* the ancestor that stage_home() looked up last, cached in `home_node` */
     struct vfs_node *home_node;
     struct needs needs;
     struct vfs_file *writing; /* the file that is open for writing, or NULL */
@@ -45,7 +45,7 @@ struct stage_file {
     uint32_t entry;
     uint64_t size;
     struct vfs_file *basis;
-    uint64_t offset; /* everything before it has been written */
+    uint64_t offset; /* end of the range that has been written so far */
     uint64_t unsaved_bytes, saved_ms;
 };
 

@@ -16,7 +16,7 @@ enum {
     SMALL_SIZE_MAX = 1 << 20,
     SAVE_MS = 1000,
     SAVE_BYTES = 8 << 20,
-    KEEP_STEP = 64 << 20 /* between two checks whether to save */
+    KEEP_STEP = 64 << 20 /* bytes copied from the old version between two checks whether to sync */
 };
 
 static bool is_large(const struct stage_file *file)

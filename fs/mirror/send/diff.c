@@ -13,11 +13,11 @@ struct differ {
     struct old_tree old;
     struct plan_tree new;
     struct base_tree theirs;
-    const struct entry_map *kept; /* see send_kept_apply() */
+    const struct entry_map *kept; /* lost entry -> the receiver's copy; see send_kept_apply() */
     struct diff *diff;
     struct entry_map copies;  /* old entry -> the receiver's object that is a copy of it */
-    struct entry_map earlier; /* see pair_with_earlier() */
-    struct entry_map heirs;   /* primary of `theirs` -> the new one whose origin it is */
+    struct entry_map earlier; /* new entry -> its earlier version in the old tree */
+    struct entry_map heirs;   /* file of `theirs` -> the new entry that reuses it */
 };
 
 static struct old_id earlier_of(const struct differ *differ, struct plan_id entry)

@@ -10,8 +10,8 @@
 #include "mirror/trees.h"
 
 struct diff {
-    struct plan_items items; /* for each entry of the new tree */
-    struct entry_map bases;  /* an entry of the new tree -> its basis in the old tree */
+    struct plan_items items; /* how the receiver obtains each entry of the new tree */
+    struct entry_map bases; /* an entry of the new tree -> the old file that its delta is against */
 };
 
 /* Computes the changes that a mirror must send to turn snapshot `old` into `new`. ret->items refer

@@ -23,13 +23,15 @@ struct sender {
     const struct send_options *options;
     struct state_file file;
     struct link *link;
-    struct source source;    /* when the run began */
-    struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
-    struct scanned_tree old; /* of `base`; opened when it is needed */
-    struct top_access top;   /* of the cut that is being sent */
-    bool receiver_knows_buckets, receiver_asks; /* see struct sent_buckets */
-    bool has_lost_files;                        /* in the cut that is being sent */
-    const char *shortfall;                      /* what a confirmed cut lacks, or NULL */
+    struct source source; /* identity of the source when the run began */
+    /* Our snapshot of the state that the receiver has; name.cut is 0 if there is none. */
+    struct cut base;
+    struct scanned_tree old; /* the tree of the snapshot `base`; opened on demand */
+    struct top_access top;   /* restricted permissions of the root of the snapshot being sent */
+    /* Whether the receiver supports S3 buckets, and the messages PATHS and SURPLUS. */
+    bool receiver_knows_buckets, receiver_asks;
+    bool has_lost_files;   /* true if the snapshot being sent has lost files */
+    const char *shortfall; /* message about data that a confirmed snapshot lacks, or NULL */
 };
 
 /* ---- the source directory ---- */

@@ -1,5 +1,5 @@
 /* Sends buckets; see send_buckets.h. A version whose data is lost is reported, and stops nothing:
- * it may be locked, so that nobody can delete it, and the receiver's copy may be the last one. */
+ * it may be locked, so that it cannot be deleted, and the receiver's copy may be the last one. */
 #include "mirror/send/send_buckets.h"
 
 #include "mirror/bucket_io.h"
@@ -19,7 +19,7 @@ struct bucket_sender {
     struct surplus_judge judge;
     struct key_digests digests;
     struct key_batch batch;
-    struct buf encoded; /* of the batch */
+    struct buf encoded; /* the encoded form of `batch` */
     unsigned failures;
     uint8_t buffer[STREAM_FRAME_BYTES_MAX];
 };

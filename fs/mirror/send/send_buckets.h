@@ -9,12 +9,14 @@
 struct sent_buckets {
     struct link *link;
     struct scanned_tree *cut;
-    bool receiver_asks; /* it knows PATHS and SURPLUS */
+    bool receiver_asks; /* true if the receiver supports the messages PATHS and SURPLUS */
 
-    struct buf list, paths; /* the bytes of BUCKETS and PATHS; none if the cut has no bucket */
-    struct map by_entry;    /* a number in `list` -> the bucket's path below the top */
-    unsigned unreadable;    /* versions that could not be read; each was printed */
-    bool has_withheld; /* changes, because an older receiver might have deleted lost versions */
+    struct buf list, paths; /* payloads of BUCKETS and PATHS; empty if the snapshot has no bucket */
+    struct map by_entry;    /* a bucket's entry number in `list` -> its path in the mirrored tree */
+    unsigned unreadable;    /* number of object versions that could not be read, each printed */
+    /* True if changes were not sent, because an older receiver might have deleted its copies of
+     * lost versions. */
+    bool has_withheld;
 };
 
 /* Fills buckets->list with the snapshot's S3 buckets, except those whose settings are lost. */

@@ -7,8 +7,9 @@
 
 struct transfer {
     struct link *link;
-    uint64_t shown;      /* the offset in the file that the progress bar has reached */
-    struct message kept; /* a KEEP that the next range may extend; b is 0 if there is none */
+    uint64_t shown; /* the offset in the file that the progress bar has reached */
+    /* Unsent KEEP message that the next range may extend; kept.b is 0 if none. */
+    struct message kept;
 };
 
 /* Counts `size` bytes at `offset` as sent. The bytes before them that were not sent are holes, or

@@ -1,4 +1,5 @@
-/* See send_guard.h. Entries are paired by path, because the receiver's tree has no FILEIDs. */
+/* Refuses to mirror deletions that may be data losses; see send_guard.h. Entries are paired by
+ * path, because the receiver's tree has no FILEIDs. */
 #include "mirror/send/send_guard.h"
 
 #include "client/losses/loss_guard.h"

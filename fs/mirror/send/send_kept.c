@@ -1,4 +1,5 @@
-/* See send_kept.h. The tree is built again breadth first, one directory at a time. */
+/* Keeps the receiver's copies of lost files; see send_kept.h. The tree is built again breadth
+ * first, one directory at a time. */
 #include "mirror/send/send_kept.h"
 
 #include "client/losses/loss_guard.h"
@@ -12,19 +13,20 @@
 /* An entry of the tree that is being built. Exactly one of `new` and `kept` exists. */
 struct child {
     uint32_t new, kept;
-    uint32_t old, copy; /* what `new` continues in the old tree, and in the receiver's */
+    /* The entries that correspond to `new` in the old tree and in the receiver's. */
+    uint32_t old, copy;
 };
 
 struct keeper {
     const struct tree *theirs;
     struct scanned_tree *old, *new;
-    bool may_lack_names; /* and may have set files back */
-    bool is_outdated;    /* a loss may have set any file back */
+    bool may_lack_names; /* true if a data loss may have removed names and reverted files */
+    bool is_outdated;    /* true if a data loss may have reverted any file */
     bool has_forgotten_files;
-    struct entry_map earlier;   /* see pair_with_earlier() */
-    struct entry_map copies;    /* for each entry of the old tree: that of `theirs` with its path */
+    struct entry_map earlier; /* new entry -> its earlier version in the old tree */
+    struct entry_map copies; /* entry of the old tree -> the entry of `theirs` with the same path */
     struct entry_map originals; /* the inverse of `copies` */
-    struct scratch_map copied;  /* a set: the paths in new->corrupt that the receiver has */
+    struct scratch_map copied;  /* set of the paths in new->corrupt that the receiver has */
     struct tree tree;
     struct scratch_rows built; /* a struct child for each entry of `tree` */
     size_t lost_count;

@@ -1,4 +1,5 @@
-/* See send_surplus.h. A key that cannot be read, in either snapshot, proves no deletion. */
+/* Decides whether object versions were deleted or lost; see send_surplus.h. A key that cannot be
+ * read, in either snapshot, proves no deletion. */
 #include "mirror/send/send_surplus.h"
 
 #include "client/losses/loss_guard.h"

@@ -10,8 +10,8 @@
 #include "mirror/link.h"
 
 struct surplus_judge {
-    struct bucket *now; /* in the cut that is being sent */
-    struct bucket base; /* its node is NULL if the base lacks the bucket */
+    struct bucket *now; /* the bucket in the snapshot that is being sent */
+    struct bucket base; /* the bucket in the last mirrored snapshot; its node is NULL if absent */
     bool may_be_lost;
 };
 

@@ -6,9 +6,10 @@
 #include "system/trusted_path.h"
 
 struct state_file {
-    const char *name;           /* borrowed */
-    struct trusted_entry entry; /* `name`, or the target of that symbolic link */
-    int fd;                     /* locked until it is closed */
+    const char *name; /* the state file's path; borrowed */
+    /* Location of the file, or of its target if `name` is a symbolic link. */
+    struct trusted_entry entry;
+    int fd; /* the open file, which is locked until it is closed */
     struct state state;
 };
 

@@ -8,7 +8,9 @@
 /* The restricted permissions of the mirrored directory. Starts zeroed. */
 struct top_access {
     bool is_narrowed;
-    struct buf xattrs; /* then those of the top, as in a plan. The caller frees them */
+    /* If `is_narrowed`: the directory's extended attributes, encoded as in a plan; the caller frees
+     * them. */
+    struct buf xattrs;
 };
 
 /* Restricts the root's permissions in cut->tree to the users who may traverse its parent
