@@ -1,4 +1,4 @@
-/* Imports the versions of a key; see import.h. */
+/* Imports the versions of an S3 object into a bucket; see import.h. */
 #include "buckets/import_priv.h"
 
 #include "vfs/trusted_clock.h"

@@ -13,24 +13,24 @@
 
 struct import_outcome {
     unsigned failures;
-    bool has_outage; /* among the failures */
+    bool has_outage; /* true if one of the failures was an outage of the cluster */
     struct refusals refusals;
 };
 
 struct import {
-    struct bucket bucket; /* its vfs is strict and durable */
+    struct bucket bucket; /* the target bucket; its vfs uses strict quorums and durable writes */
     struct import_outcome *outcome;
     bool knows_time;
-    int64_t now_ns;      /* by the trusted clock, when a lock first mattered */
-    size_t queued_count; /* versions that key_import_queue() has taken, in all keys */
+    int64_t now_ns;      /* the cluster's trusted time, read when an object lock is first checked */
+    size_t queued_count; /* number of object versions queued by key_import_queue(), over all keys */
     uint64_t queued_bytes;
 };
 
 /* ---- settings (import_settings.c) ---- */
 
 enum import_authority {
-    IMPORT_FOLLOWS, /* the bucket is a copy, and its settings follow the original */
-    IMPORT_ADDS     /* it has settings of its own, which are only added to */
+    IMPORT_FOLLOWS, /* the target bucket is a copy, so the source's settings replace its own */
+    IMPORT_ADDS     /* the target bucket keeps its own settings; imported ones are only added */
 };
 
 /* Merges `wanted` into the S3 bucket's settings; returns true on success. Lifecycle rules are
@@ -54,47 +54,56 @@ bool import_activate_rules(struct import *import);
  *   key_import_tie()         key_import_end()        makes the visible file the current version
  */
 
-/* The import of one key. It must stay in place from key_import_begin() to key_import_end(). */
+/* The import of one S3 object's versions. It must not move from key_import_begin() to
+ * key_import_end(). */
 struct key_import {
     struct import *import;
     const struct saved_key *wanted;
     enum { KEY_READING, KEY_READ, KEY_UNREADABLE } state;
     struct key_read read;
     struct saved_key own;
-    struct map own_by_id;  /* -> struct saved_version */
-    struct vfs_file *file; /* staged for the version `staged` */
+    struct map own_by_id; /* version ID -> struct saved_version, for the target bucket's versions */
+    struct vfs_file *file; /* receives the data of wanted->versions[staged] until it is queued */
     size_t staged;
     uint64_t staged_size;
-    bool is_opening; /* key_import_from_file() has yet to wait for `opened` */
+    bool is_opening; /* true until key_import_from_file() has waited for the reply `opened` */
     struct reply opened;
 
     struct version_import *queue;
-    size_t *queued_at; /* the index in `wanted` of each queued version */
+    size_t *queued_at; /* for each entry of `queue`, its index in wanted->versions */
     size_t queue_count, queue_capacity;
-    size_t markers_from; /* the delete markers from this index on have been queued */
-    enum { CALL_NONE, CALL_SEND, CALL_TIE } call; /* that is in progress */
-    struct reply reply;                           /* of that call */
-    bool ties_alone;                              /* no other file with hard links is being tied */
+    /* Delete markers at this index of wanted->versions and above have been queued. */
+    size_t markers_from;
+    enum { CALL_NONE, CALL_SEND, CALL_TIE } call; /* the request that is in progress */
+    struct reply reply;                           /* the reply to the request in progress */
+    /* True once no other key's file with hard links is being linked to its version. */
+    bool ties_alone;
 };
 
-/* Begins to import wanted->key. `wanted` must last until key_import_end(). */
+/* Begins to import the versions of the S3 object wanted->key. `wanted` must stay valid until
+ * key_import_end(). */
 void key_import_begin(struct key_import *ret, struct import *import,
                       const struct saved_key *wanted);
 /* Returns true if key_import_read() would read a long list of versions. To bound the memory, take
  * such a key through all steps on its own. */
 bool key_import_is_long(struct key_import *key);
-/* Waits until `own` is known. Returns false after a failure; the further steps then do nothing.
- * They call this function themselves. */
+/* Waits until the versions that the target bucket already has are read into key->own. Returns false
+ * after a failure; later steps then do nothing. They call this function themselves. */
 bool key_import_read(struct key_import *key);
-/* Returns true if the bucket lacks the data of wanted->versions[at], and can import it. */
+/* Returns true if the target bucket lacks the data of the source's object version
+ * key->wanted->versions[at], and can import it. */
 bool key_import_needs(struct key_import *key, size_t at);
-/* Like key_import_needs(), but answers true instead of waiting if the data is small. */
+/* Returns true if the target bucket may lack the data of key->wanted->versions[at]. Unlike
+ * key_import_needs(), it returns true without waiting for the bucket's list if the data is
+ * small. */
 bool key_import_may_need(struct key_import *key, size_t at);
 
-/* Opens the visible file, if it can supply the newest version and that is needed. */
+/* Starts to open the file at the S3 object's path, if the target bucket needs the data of the
+ * newest version, and that file can supply it. */
 void key_import_open_file(struct key_import *key);
-/* Queues an S3 object's newest version as a copy of that file. Returns false, without counting a
- * failure, if no file was opened, or its size or mtime differs from key->wanted. */
+/* Queues an S3 object's newest version as a copy of the file that key_import_open_file() opened.
+ * Returns false, without counting a failure, if no file was opened, or its size or mtime differs
+ * from key->wanted. */
 bool key_import_from_file(struct key_import *key);
 
 /* Begins to import the data of wanted->versions[at]. Continue with any number of key_import_write()
@@ -103,22 +112,22 @@ void key_import_stage(struct key_import *key, size_t at);
 void key_import_write(struct key_import *key, uint64_t offset, struct slice data);
 void key_import_queue(struct key_import *key);
 void key_import_discard(struct key_import *key);
-/* Queues the remaining delete markers. Call it after all data has been queued. */
+/* Queues the object's remaining S3 delete markers for import. Call it after the data of all its
+ * versions has been queued. */
 void key_import_queue_markers(struct key_import *key);
 
-/* Returns true if the queued versions of all keys must be sent before more are queued. */
+/* Returns true if the queued object versions of all keys must be sent before more are queued. */
 bool import_queue_is_full(const struct import *import);
 void key_import_send(struct key_import *key);
 void key_import_wait(struct key_import *key);
 
-/* Imports the key's locks and tags. A version keeps its unexpired retention unless the imported one
- * is at least as strong in both mode and date. */
+/* Imports the object locks and tags of an object's versions. A version keeps its unexpired
+ * retention unless the imported one is at least as strong in both mode and date. */
 void key_import_complete(struct key_import *key);
 /* Deletes key->own.versions[at] from the target S3 bucket, unless an object lock protects it. */
 void key_import_remove(struct key_import *key, size_t at);
-/* Marks the file at an S3 object's path as a copy of the version that it is in the source
- * bucket, if any. The file must come from that source. Returns false if the target has a newer
- * version. */
+/* Links the file at an S3 object's path to the version that it is a copy of in the source bucket,
+ * if any. The file must come from that source. Returns false if the target has a newer version. */
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);
 
@@ -127,7 +136,7 @@ bool import_remove(struct import *import, const char *key, const struct version_
 bool import_remove_version(struct import *import, const char *key,
                            const struct object_version *version);
 
-/* Counts a failure, and prints the text like bucket_report(). */
+/* Counts a failure of the import, and prints "BUCKET/KEY: version ID: TEXT". */
 void import_fail(struct import *import, const char *key, const struct version_id *id,
                  const char *text);
 

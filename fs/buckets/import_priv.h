@@ -1,16 +1,20 @@
-/* What import.c and import_file.c share. */
+/* Internal functions of the import of S3 object versions (import.c, import_file.c). */
 #ifndef TOYSTORE_FS_BUCKETS_IMPORT_PRIV_H
 #define TOYSTORE_FS_BUCKETS_IMPORT_PRIV_H
 
 #include "buckets/import.h"
 
-/* Returns true if the bucket has wanted->versions[at], and can read its data. */
+/* Returns true if the target bucket already has the object version key->wanted->versions[at], and
+ * can read its data. */
 bool key_import_has(const struct key_import *key, size_t at);
-/* Counts and prints a failure of the staged version, and discards its data. */
+/* Counts and prints a failure of the object version that is being written, and discards its
+ * data. */
 void key_import_fail_staged(struct key_import *key, const char *why);
-/* Like key_import_queue(), but queues no older delete markers. */
+/* Queues the object version whose data was just written. Unlike key_import_queue(), it queues no
+ * older delete markers. */
 void key_import_queue_staged(struct key_import *key);
-/* Waits for the tie that key_import_tie() has started, and repeats it if necessary. */
+/* Waits until key_import_tie() has linked the object's file to its version. Retries if the file has
+ * changed meanwhile, and counts a failure if it cannot be linked. */
 void key_import_finish_tie(struct key_import *key);
 
 #endif

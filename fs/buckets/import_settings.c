@@ -9,7 +9,9 @@ struct merge {
     const struct bucket_settings *wanted;
     enum import_authority authority;
     bool replaces_rules;
-    bool keeps_own, had_lock; /* findings of the last edit */
+    /* Results of the last merge: the bucket's settings still differ from `wanted`; it had object
+     * lock before. */
+    bool keeps_own, had_lock;
 };
 
 static void merge_on_done(void *arg, int error, const char *why,

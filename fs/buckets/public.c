@@ -1,4 +1,4 @@
-/* Public buckets; see public.h. */
+/* Detects S3 buckets that allow anonymous reads, and warns about them; see public.h. */
 #include "buckets/public.h"
 
 #include "client/files/store_io.h"

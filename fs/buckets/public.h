@@ -1,5 +1,5 @@
-/* Tells which directories are S3 buckets that anybody can read, so that a restore or a mirror never
- * publishes data in silence. */
+/* Detects S3 buckets that allow anonymous reads, so that a restore or a mirror never publishes data
+ * without a warning. */
 #ifndef TOYSTORE_FS_BUCKETS_PUBLIC_H
 #define TOYSTORE_FS_BUCKETS_PUBLIC_H
 
@@ -11,7 +11,7 @@
 const char *bucket_name_at(const char *top, const char *path);
 /* Returns true for the extended attributes that hold a bucket's ACL and policy. */
 bool bucket_xattr_grants_access(const char *name);
-/* Returns true if these extended attributes let anybody read some of the bucket `name`. */
+/* Returns true if the ACL or policy in `xattrs` allows anonymous reads in the bucket `name`. */
 bool bucket_is_public(const char *name, const struct vfs_xattr *xattrs, size_t count);
 /* Prints that the bucket is public, and how to change that. */
 void bucket_announce_public(const char *name);

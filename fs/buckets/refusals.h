@@ -10,7 +10,8 @@
 #include "buckets/bucket.h"
 #include "tree/scratch_buf.h"
 
-/* Stored hashes depend on these numbers: never renumber. */
+/* The kind of change that an object lock has refused. Never renumber: stored hashes depend on the
+ * values. */
 enum refusal_kind {
     REFUSAL_DELETION,
     REFUSAL_REPLACEMENT,
@@ -22,20 +23,22 @@ enum refusal_kind {
 struct refusal {
     enum refusal_kind kind;
     const struct bucket *bucket;
-    const char *key; /* NULL for the bucket itself; `id` is then zero */
+    /* The object's key; NULL, with a zero `id`, for a change to the bucket itself. */
+    const char *key;
     struct version_id id;
 };
 
 struct refusal_set {
     size_t count;
-    struct scratch_map states; /* hash -> a bool: it is a member now */
+    struct scratch_map states; /* hash of a refused change -> bool: true while it is in the set */
 };
 
 /* The changes that object locks have refused. Starts zeroed, and uses spill_space(), which the
  * caller checks for errors before it trusts a report. */
 struct refusals {
     struct refusal_set current, reported;
-    struct scratch_buf log; /* the hash and the message of each that has ever been current */
+    /* The hash and message of every refusal that was ever added to `current`. */
+    struct scratch_buf log;
 };
 
 void refusals_add(struct refusals *refusals, struct refusal refusal);
