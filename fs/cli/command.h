@@ -17,10 +17,10 @@ enum cli_option_id {
 };
 
 struct cli_option {
-    const char *spelling; /* "--node" or "-l" */
-    const char *value;    /* the name of its argument; NULL for a flag */
+    const char *spelling; /* the option as it is typed, such as "--node" or "-l" */
+    const char *value;    /* name of the option's argument in the help; NULL for a flag */
     enum { CLI_FLAG, CLI_TEXT, CLI_SECONDS } type;
-    size_t offset; /* in struct cli */
+    size_t offset; /* offset of the member of struct cli that receives the option's value */
 };
 
 struct option_use {
@@ -28,42 +28,47 @@ struct option_use {
     const char *help;
 };
 
-/* What a command does with its path. This decides on trailing slashes and symbolic links. */
+/* How a command uses its path argument, which decides how trailing slashes and symbolic links are
+ * treated. */
 enum path_role {
     PATH_NONE,
-    PATH_FILE,      /* reads or writes it: a trailing slash is refused */
-    PATH_DIRECTORY, /* works below it: a symbolic link in a mount is followed */
-    PATH_ENTRY,     /* works on the name, whatever its kind */
-    PATH_COMPARED,  /* like PATH_ENTRY, but with a trailing slash like PATH_DIRECTORY */
-    PATH_COPIED,    /* like PATH_COMPARED, but "f/" is refused for a file, and so is "" */
-    PATH_REMOVED    /* like PATH_ENTRY, but "f/" or a local link to f must not delete the file f */
+    PATH_FILE,      /* the command reads or writes the file; a trailing slash is refused */
+    PATH_DIRECTORY, /* the command works below the path; a symlink in a mount is followed */
+    PATH_ENTRY,     /* the command works on the directory entry itself, whatever its type */
+    PATH_COMPARED,  /* the path means the entry itself, or with a trailing slash the directory */
+    /* The source of a copy: like PATH_COMPARED, but "f/" is refused for a file, and so is "". */
+    PATH_COPIED,
+    PATH_REMOVED /* the entry is removed; "f/" or a local symlink to f must not delete the file f */
 };
 
 enum { COMMAND_OPTIONS_MAX = 6, COMMAND_EXAMPLES_MAX = 3 };
 
 struct command {
     const char *name;
-    int (*run)(struct cli *cli);     /* returns the exit status */
-    bool offline;                    /* needs no node */
-    enum cli_option_id offline_with; /* needs no node if this flag is given */
-    bool changes_this_node;          /* so a mount must not stand in for the machine's node */
+    int (*run)(struct cli *cli); /* runs the command, and returns the exit status */
+    bool offline;                /* true if the command needs no connection to a node */
+    /* A flag with which the command needs no connection to a node. */
+    enum cli_option_id offline_with;
+    /* True if the command acts on this machine's storage node, so it must not fall back to a
+     * mount's node. */
+    bool changes_this_node;
     struct {
         int min, max;
     } operands;
     struct {
         enum path_role role;
-        int operand;               /* its index in cli->argv, */
-        enum cli_option_id option; /* or the option that carries it */
+        int operand;               /* index of the path in cli->argv, if it is an operand */
+        enum cli_option_id option; /* the option whose value is the path, if it is no operand */
     } path;
-    int target_operand; /* the index of a second path, which the command creates; or 0 */
+    int target_operand; /* index in cli->argv of a second path, which the command creates; or 0 */
     struct option_use options[COMMAND_OPTIONS_MAX];
-    const char *group; /* a heading in --help that begins with this command */
+    const char *group; /* heading of the --help section that begins with this command, or NULL */
     const char *synopsis, *summary, *details;
     const char *examples[COMMAND_EXAMPLES_MAX];
 };
 
 extern const struct cli_option cli_options[CLI_OPTION_COUNT];
-extern const struct command commands[]; /* ends with a NULL name */
+extern const struct command commands[]; /* all commands; the last entry has a NULL name */
 
 /* Returns the command with this name, or NULL if there is none. */
 const struct command *command_find(const char *name);
@@ -80,7 +85,7 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv);
 void help_print_all(FILE *out);
 void help_print_command(const struct command *command);
 void help_print_usage(FILE *out, const struct command *command);
-/* Both print that the command or option `word` does not exist, and suggest similar valid ones. */
+/* Print that the command or option `word` does not exist, and suggest similar valid ones. */
 void help_unknown_command(const char *word);
 void help_unknown_option(const char *word);
 

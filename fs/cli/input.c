@@ -1,5 +1,6 @@
-/* input: see input.h. The descriptor stays blocking, because other processes may share its flags.
- * It is read once each time that poll() reports it as ready. */
+/* Reads standard input while the connection to the node is served; see input.h. The descriptor
+ * stays blocking, because other processes may share its flags. It is read once each time that
+ * poll() reports it as ready. */
 #include "cli/input.h"
 
 #include <fcntl.h>

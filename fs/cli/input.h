@@ -10,22 +10,23 @@
 
 struct input {
     struct remote *remote;
-    struct remote_source source; /* has no descriptor while `ahead` is complete */
+    /* Polls standard input; has no descriptor while the read-ahead buffer is complete. */
+    struct remote_source source;
     size_t piece_size;
     uint8_t *piece, *ahead;
     size_t ahead_size;
-    bool is_ahead_complete; /* it is full, or the input has ended */
+    bool is_ahead_complete; /* true if the read-ahead buffer is full, or the input has ended */
     bool has_ended;
-    int error; /* of the read that has ended the input; 0: end of file */
+    int error; /* negative errno of the failed read that ended the input; 0 at end of file */
 };
 
 /* Starts reading standard input in pieces of `piece_size` bytes. `input` must not be moved. */
 void input_open(struct input *input, struct remote *remote, size_t piece_size);
 void input_close(struct input *input);
 
-/* Waits for the next piece, however long the producer takes. The piece is valid until the next
- * call, and is shorter than `piece_size` only at the end of the input. Returns false if the
- * connection is lost, or if a read has failed, which sets input->error. */
+/* Waits for the next piece of standard input, however long the producer takes. The piece is valid
+ * until the next call, and is shorter than `piece_size` only at the end of the input. Returns false
+ * if the connection to the node is lost, or if a read has failed, which sets input->error. */
 bool input_next(struct input *input, struct slice *ret_piece);
 /* Runs the event loop until *finished like remote_run(), and prefetches standard input. */
 bool input_run(struct input *input, const bool *finished);

@@ -5,15 +5,17 @@
 
 #include "base/buf.h"
 
-/* Runs in the child, which has only standard output and standard error. Returns its exit status. */
+/* The body of a job. It runs in a child process that has only standard output and standard error
+ * open, and returns that process's exit status. */
 typedef int job_fn(const void *arg);
 
 struct job {
     char *name;
     job_fn *run;
     const void *arg;
-    struct buf output, errors; /* what it has printed, also if it did not end */
-    int status;                /* its exit status, or a negative errno: -ETIME at the deadline */
+    /* The child's standard output and error so far, even if it timed out. */
+    struct buf output, errors;
+    int status; /* the child's exit status, or a negative errno: -ETIME at the deadline */
 };
 
 struct jobs {
@@ -23,14 +25,13 @@ struct jobs {
 
 /* Adds a job that will call run(arg) in a child process. Copies `name`, and borrows `arg`. */
 void jobs_add(struct jobs *jobs, const char *name, job_fn *run, const void *arg);
-/* Starts the jobs in their order, and returns when all have ended, or after `timeout_ms`. The
- * caller must have no other threads. */
+/* Starts the jobs in order, in parallel child processes, and returns when all have ended, or after
+ * `timeout_ms`. The caller must have no other threads. */
 void jobs_run(struct jobs *jobs, unsigned timeout_ms);
 void jobs_free(struct jobs *jobs);
-/* Returns why a job has failed, usually its last message. The result lasts like those of quote.h.
- */
+/* Returns why a job has failed, usually its last message, as a temporary string (quote.h). */
 const char *job_failure(const struct job *job);
-/* For a job_fn: prints the cause of its failure, and returns an exit status. */
+/* Prints `cause` from within a failing job, and returns the exit status for the job to return. */
 int job_fail(const char *cause);
 
 #endif

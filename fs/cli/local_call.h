@@ -7,14 +7,15 @@
 
 enum { LOCAL_CALL_TIMEOUT_MS = 5000 };
 
-/* Appends its result to *ret, and returns 0 or a negative errno. It may block without limit. */
+/* A system call on a local path, which may block without limit. Appends its result to *ret, and
+ * returns 0 or a negative errno. */
 typedef int local_call_fn(const char *path, struct buf *ret);
 
-local_call_fn local_lstat;          /* the result is a struct stat */
-local_call_fn local_read_link;      /* the link's target */
-local_call_fn local_read_file;      /* the file's content */
-local_call_fn local_read_identity;  /* the attribute toystore.mount of a mount point */
-local_call_fn local_open_directory; /* no result; triggers an automount */
+local_call_fn local_lstat;          /* calls lstat(2); the result is a struct stat */
+local_call_fn local_read_link;      /* reads the target of a symbolic link */
+local_call_fn local_read_file;      /* reads a file's content */
+local_call_fn local_read_identity;  /* reads the xattr toystore.mount of a mount point */
+local_call_fn local_open_directory; /* opens a directory to trigger an automount; no result */
 
 /* Runs `function` in a child process. Returns 0, and its result in *ret unless that is NULL; or a
  * negative errno, which is -ETIME if the call has not returned within `timeout_ms`. The caller

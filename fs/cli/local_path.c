@@ -14,8 +14,8 @@ enum { SYMLINKS_MAX = 40 /* as in Linux */ };
 
 struct path_walk {
     struct local_path *path;
-    char *text;       /* owned: the path, with the targets of symbolic links spliced in */
-    const char *rest; /* of `text` */
+    char *text;       /* the path, malloc()ed, with the targets of symbolic links spliced in */
+    const char *rest; /* the part of `text` that is not resolved yet */
     bool follow_last;
     int dead_end; /* -ENOENT or -ENOTDIR once nothing can exist below path->resolved */
     unsigned links;

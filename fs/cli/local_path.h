@@ -8,12 +8,13 @@
 
 struct local_path {
     struct mount_table mounts;
-    /* Absolute, without symbolic links, "." or ".."; "" is the root. Its end need not exist. After
-     * an error, the part that could not be read. */
+    /* The absolute path, without symbolic links, "." or ".."; "" is the root. Its last components
+     * need not exist. After an error, it is the part that could not be read. */
     char *resolved;
-    const struct mount_entry *mount; /* the toystore mount that it lies in, or NULL */
-    bool entered;                    /* it was in a toystore mount on the way */
-    bool last_is_local_link;         /* its last component is a symbolic link outside any of them */
+    const struct mount_entry *mount; /* the toystore mount that contains the path, or NULL */
+    bool entered; /* true if resolving the path passed through a toystore mount */
+    /* True if the last component is a symlink outside all toystore mounts. */
+    bool last_is_local_link;
 };
 
 /* Resolves the local path `text` into *ret, and finds the toystore mount that it lies in, if any.
@@ -28,12 +29,14 @@ int local_path_resolve(const char *text, bool follow_last, struct local_path *re
 int local_path_locate_working_directory(struct local_path *ret);
 void local_path_free(struct local_path *path);
 
-/* All strings are malloc()ed. */
+/* The cluster and node of a toystore mount. All strings are malloc()ed. */
 struct mount_identity {
-    char *cluster;     /* its id, as in the status report */
-    char *node;        /* HOST:RPCPORT of the mount's own node */
-    char *secret_file; /* "" if it uses none; NULL if the mount is too old to say */
-    uint64_t ino;      /* of the directory at the mount point */
+    char *cluster; /* the cluster's id, as in the status report */
+    char *node;    /* HOST:RPCPORT of the mount's own node */
+    /* Path of the mount's cluster secret; "" if it uses none; NULL if the mount is too old to
+     * report it. */
+    char *secret_file;
+    uint64_t ino; /* inode number of the directory at the mount point */
 };
 
 enum { LOCAL_PATH_WAIT_FOR_CLUSTER = 0 };

@@ -8,20 +8,25 @@
 #include "cli/command.h"
 #include "cli/local_path.h"
 
-/* All pointers except `typed` are owned, and `cli` borrows from them. */
+/* A command's path argument, resolved to a key. It owns all pointers except `typed`, and struct cli
+ * borrows from them. */
 struct path_argument {
-    const char *typed; /* NULL if the command has no path */
+    const char *typed; /* the argument as the user typed it; NULL if the command has no path */
     char *key;
-    char *snapshot; /* NAME, of a path below .toystore/at/NAME */
+    char *snapshot; /* the snapshot's NAME if the path is below .toystore/at/NAME; otherwise NULL */
 
-    /* If the path leads into a mount: */
+    /* The local path and the mount's cluster and node, if the path leads into a toystore mount. */
     struct local_path local;
     struct mount_identity identity;
-    bool selects_node; /* there was no --node */
+    bool selects_node; /* true if the mount's node is used, because --node was not given */
 
-    /* Checks that need the store; NULL or false where there is none to make. */
-    char *mounted_key; /* must still be the directory that the mount shows */
-    char *first;       /* exists on this machine, so it must exist in the store too */
+    /* Key of the subdirectory that the mount shows, or NULL. path_argument_check_store() checks
+     * that it is still that directory. */
+    char *mounted_key;
+    /* First component of an absolute path if it exists on this machine, or NULL.
+     * path_argument_check_store() then requires it to exist in the store too. */
+    char *first;
+    /* True if path_argument_check_store() must find a directory at the path. */
     bool must_be_directory;
 };
 
@@ -30,8 +35,8 @@ struct path_argument {
  * frees *ret whatever the result. */
 bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
-/* Likewise for the command's second path, after the first. It selects the node if `first` has not.
- */
+/* Replaces the command's second path argument in `cli` by its key, like path_argument_resolve(),
+ * which must have run for `first`. A path in a mount selects the node if `first` has not. */
 bool path_argument_resolve_target(struct cli *cli, const struct command *command,
                                   const struct path_argument *first, struct path_argument *ret);
 /* For a command whose path is in no mount: selects the node and secret file of this machine's mount

@@ -1,4 +1,4 @@
-/* rebalance_line: see rebalance_line.h. */
+/* Formats the progress, rate and expected end of a rebalance as one line. */
 #include "cli/rebalance_line.h"
 
 #include "client/size.h"

@@ -1,4 +1,5 @@
-/* See secret_denied.h. */
+/* Explains to a user who may not read the cluster secret what to do instead; see
+ * secret_denied.h. */
 #include "cli/secret_denied.h"
 
 #include "cli/snapshot_time.h"

@@ -1,5 +1,6 @@
-/* See suspicious.h. A text option is checked as what its value in options.def names. The values
- * that are not checked here have a syntax, and their parsers refuse a list, a comment and so on. */
+/* Warns about arguments that are probably mistyped; see suspicious.h. A text option is checked as
+ * the kind of value that options.def names. The values that are not checked here have a syntax, and
+ * their parsers refuse a list, a comment and so on. */
 #include "cli/suspicious.h"
 
 #include "cli/snapshot_time.h"

@@ -5,7 +5,7 @@
 
 #include "cli/command.h"
 
-/* Prints the warnings for a valid command line. */
+/* Prints a warning for each argument of the parsed command line that is probably mistyped. */
 void suspicious_warn(const struct cli *cli, const struct command *command);
 
 #endif

@@ -1,4 +1,4 @@
-/* usage: see usage.h. */
+/* Requests the disk usage of directories and quotas; see usage.h. */
 #include "cli/usage.h"
 
 #include <stdio.h>
@@ -73,7 +73,7 @@ bool usage_count(struct remote *remote, struct slice prefix, unsigned lines, toy
 /* ---- all quotas at once, so that a counter that is down delays the command only once ---- */
 
 struct survey {
-    struct blob *items; /* NULL: the list cannot be read */
+    struct blob *items; /* the entries of the list of quotas; NULL if it cannot be read */
     uint32_t count, open;
     bool is_over;
     struct surveyed {

@@ -1,12 +1,14 @@
-/* usage: the requests of commands for the usage of a directory or a quota (PROTOCOL 14 and 15).
- * Functions that return false have lost the connection. */
+/* Requests for the disk usage of a directory or a quota
+ * (protocol/directory-usage.md#counting-a-tree, protocol/quotas.md#the-usage). Functions that
+ * return false have lost the connection. */
 #ifndef TOYSTORE_FS_CLI_USAGE_H
 #define TOYSTORE_FS_CLI_USAGE_H
 
 #include "client/settings/quota_usage.h"
 #include "wire/report_codec.h"
 
-/* A quota without a usage: its first count has not ended, or else its counter does not answer. */
+/* A quota whose usage is unknown: its first count has not ended (`counting`), or else the node that
+ * counts it does not answer. */
 #define FIELDS_uncounted_quota(F) F(REQUIRED, BYTES, path) F(REQUIRED, BOOL, counting)
 REPORT_DECLARE(uncounted_quota)
 

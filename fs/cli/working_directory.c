@@ -1,4 +1,5 @@
-/* Bare names in a mount; see working_directory.h. */
+/* Keeps a user in a mount from mistaking a key such as docs/a for a relative path; see
+ * working_directory.h. */
 #include "cli/working_directory.h"
 
 #include "cli/parse/path.h"

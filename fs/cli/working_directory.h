@@ -9,30 +9,32 @@
 #include "cli/path_argument.h"
 
 struct working_directory {
-    struct local_path local; /* local.mount is NULL outside all toystore mounts */
+    /* The resolved directory; local.mount is NULL outside all toystore mounts. */
+    struct local_path local;
     bool is_deleted;
-    bool has_node_option; /* --node overrides the cluster of ./NAME */
-    /* The mount's cluster, compared with that of the node that answers. */
+    bool has_node_option; /* true if --node was given, which overrides the cluster of ./NAME */
+    /* Whether the working directory's mount belongs to the same cluster as the connected node. */
     enum { CLUSTER_UNKNOWN, CLUSTER_SAME, CLUSTER_OTHER } cluster;
 };
 
 /* Locates the working directory, and sets cli->client.types_in_mount. Call it before a path selects
  * the node. The caller frees *ret. */
 void working_directory_find(struct cli *cli, struct working_directory *ret);
-/* Sets here->cluster, and prints a warning if it is another one. Call it once `path` and `target`
- * have passed path_argument_check_cluster(). */
+/* Sets here->cluster, and prints a warning if the working directory's mount belongs to another
+ * cluster than the connected node. Call it once `path` and `target` have passed
+ * path_argument_check_cluster(). */
 void working_directory_compare_cluster(struct cli *cli, struct working_directory *here,
                                        const struct path_argument *path,
                                        const struct path_argument *target);
-/* On a terminal, refuses the bare names of a command that changes a key, if they would mean other
- * files in the working directory. Returns false after printing both spellings of each such name,
- * and sets cli->client.exit_status. */
+/* On a terminal, refuses a modifying command whose path, such as docs/a, means one file from the
+ * store's root and another from the working directory. Returns false after printing both spellings
+ * of each such path, and sets cli->client.exit_status. */
 bool working_directory_check_names(struct cli *cli, const struct working_directory *here,
                                    const struct command *command, const struct path_argument *path,
                                    const struct path_argument *target);
-/* Suggests ./NAME on standard error, if the store lacks the bare name `path` in the snapshot
- * `at_us` (0: now), or the directory of the bare name `target`. Makes no request for other paths.
- */
+/* Suggests ./NAME on standard error for a bare name (one without a leading "/" or "./"), if the
+ * store lacks `path` in the snapshot `at_us` (0: now), or the directory of `target`. Makes no
+ * request for other paths. */
 void working_directory_suggest(struct cli *cli, const struct working_directory *here,
                                const struct command *command, const struct path_argument *path,
                                const struct path_argument *target, uint64_t at_us);

@@ -1,10 +1,11 @@
-/* change_priv: the steps of change.c that replace.c uses too. An int result is an exit status. */
+/* Steps of a membership change that change.c and replace.c share. An int result is an exit
+ * status. */
 #ifndef TOYSTORE_FS_CHANGE_PRIV_H
 #define TOYSTORE_FS_CHANGE_PRIV_H
 
 #include "cli/cmd/change.h"
 
-/* Prints that the connection to `node` has failed. */
+/* Prints that the connection to `node` has failed, and returns the exit status. */
 int change_lost_node(const char *node, const struct remote *remote);
 /* Prints that nothing was changed because `node` cannot report `fact`. Returns EXIT_NO_QUORUM. */
 int change_cannot_check(const struct remote *remote, const char *node, const char *fact);

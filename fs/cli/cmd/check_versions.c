@@ -28,16 +28,18 @@ struct versions_checker {
     struct store_io io;
     enum versions_mode mode;
     struct check_report *report;
-    struct map findings;  /* the last component of a path that the node has found -> its element
-                           * of `next_finding` */
-    size_t *next_finding; /* with the same last component, or SIZE_MAX; indexed like the findings */
+    /* Last component of a finding's path -> that finding's element of `next_finding`. */
+    struct map findings;
+    /* For each finding, the index of the next with the same last path component, or SIZE_MAX. */
+    size_t *next_finding;
     size_t added_bytes;
     struct temporary_file file;
     struct scratch scratch;
-    struct sorter names; /* of one bucket */
+    struct sorter names; /* sorts the current bucket's data file names and version list entries */
     struct versions_outcome outcome;
-    size_t differences; /* between the lists and the data files of this bucket */
-    bool has_loss;      /* so a file without a name may be the only copy of something */
+    size_t differences; /* mismatches between the current bucket's version lists and data files */
+    /* True if data is lost, so a file without a name may be the only copy of something. */
+    bool has_loss;
 };
 
 static void note_problem(struct versions_checker *checker, const char *path,

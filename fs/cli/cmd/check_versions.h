@@ -9,14 +9,14 @@
 enum versions_mode { VERSIONS_CHECK, VERSIONS_REPAIR };
 
 struct versions_outcome {
-    size_t leftovers; /* of interrupted changes */
+    size_t leftovers; /* number of leftovers from interrupted changes of object versions */
     size_t relisted;
 };
 
-/* Completes the `report` of a check of `path`: adds lost and unlisted versions, gives findings in
- * data files the paths of their versions, and takes out what interrupted changes have left, which
- * is no damage. With VERSIONS_REPAIR it lists the unlisted
- * versions again, removes the leftovers, and counts only those that remain. */
+/* Adds the results for S3 object versions to the `report` of a check of `path`: lost versions, and
+ * those missing from their version list. Gives findings in data files the paths of their versions,
+ * and drops findings that are only leftovers of interrupted changes. With VERSIONS_REPAIR it lists
+ * the unlisted versions again, removes the leftovers, and counts only those that remain. */
 struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_mode mode,
                                        struct check_report *report);
 

@@ -1,4 +1,4 @@
-/* What the commands for erasure coding and storage classes share. */
+/* Functions that the commands for erasure coding and storage classes share. */
 #ifndef TOYSTORE_CLI_CMD_CLASS_H
 #define TOYSTORE_CLI_CMD_CLASS_H
 
@@ -7,12 +7,12 @@
 #include <jansson.h>
 
 /* ---- stripe.c ---- */
-/* The setting "stripe" of toystore config. */
+/* Read and set `toystore config stripe`, the number of data shards of erasure coding. */
 json_t *config_stripe_read(struct cli *cli);
 int config_stripe_change(struct cli *cli, const char *word);
 
 /* ---- rewrite.c ---- */
-/* Converts all files below the directory to their classes. Returns an exit status. */
+/* Converts all files below `directory` to their storage classes. Returns an exit status. */
 int rewrite_tree(struct cli *cli, const char *directory);
 
 #endif

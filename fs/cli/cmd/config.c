@@ -18,7 +18,8 @@
 /* ---- copies ---- */
 
 struct wanted_copies {
-    struct copies_setting setting; /* 0: never set */
+    /* The stored replication factor; `copies` is 0 if it was never set. */
+    struct copies_setting setting;
     enum toystore_status status;
 };
 

@@ -1,4 +1,5 @@
-/* See config_history.h. */
+/* Reads and changes the snapshot settings of `toystore config`: history, retention and
+ * history-limit. */
 #include "cli/cmd/config_history.h"
 
 #include "cli/columns.h"

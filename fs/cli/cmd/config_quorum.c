@@ -1,4 +1,5 @@
-/* config_quorum: see config_quorum.h. The node makes the change (core/move/quorum_change.h). */
+/* Reads and changes `toystore config quorum`. The node makes the change
+ * (core/move/quorum_change.h). */
 #include "cli/cmd/config_quorum.h"
 
 #include "client/settings/change_log.h"

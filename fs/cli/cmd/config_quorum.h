@@ -6,10 +6,10 @@
 
 #include <jansson.h>
 
-/* Returns the value that the node follows, which needs no quorum, or NULL after printing the
- * cause. */
+/* Returns the quorum setting that the node applies, as JSON, or NULL after printing the cause. This
+ * works without a quorum. */
 json_t *config_quorum_read(struct cli *cli);
-/* Sets the value to `word`, and returns the exit status. */
+/* Changes the cluster's quorum setting to `word`, and returns the exit status. */
 int config_quorum_change(struct cli *cli, const char *word);
 
 #endif

@@ -21,8 +21,9 @@
 struct matcher {
     struct diff_side *old_side, *new_side;
     const struct tree *old, *new;
-    struct entry_map earlier;                /* see pair_with_earlier() */
-    struct entry_map old_of_new, new_of_old; /* the partners */
+    /* New tree's entry -> the same file in the old tree; see pair_with_earlier(). */
+    struct entry_map earlier;
+    struct entry_map old_of_new, new_of_old; /* each name's matching name in the other tree */
     struct diff_list *list;
 };
 

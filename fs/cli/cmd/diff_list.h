@@ -1,5 +1,5 @@
-/* The lines of `toystore diff`. This module turns the pairs of files (tree/pairing.h) into
- * statements about names. */
+/* Computes the lines of `toystore diff`: turns the paired files of two trees (tree/pairing.h) into
+ * a sorted list of added, removed, renamed and changed paths. */
 #ifndef TOYSTORE_CLI_CMD_DIFF_LIST_H
 #define TOYSTORE_CLI_CMD_DIFF_LIST_H
 
@@ -8,14 +8,15 @@
 
 struct diff_side {
     struct scanned_tree files;
-    const char *title; /* for messages */
-    bool exists;       /* otherwise the tree has only a placeholder for its top */
-    bool is_complete;  /* the snapshot shows transient files */
+    const char *title; /* the snapshot as the user named it, or "the present"; for messages */
+    /* False if the snapshot lacks the path; `files` then has only a placeholder root. */
+    bool exists;
+    bool is_complete; /* true if the snapshot includes transient files, which some snapshots omit */
 };
 
 enum diff_kind {
     DIFF_REMOVED,
-    DIFF_MISSING, /* removed or lost */
+    DIFF_MISSING, /* the path was either removed or lost */
     DIFF_RENAMED,
     DIFF_ADDED,
     DIFF_CHANGED
@@ -33,31 +34,32 @@ enum diff_aspect {
 
 struct diff_line {
     enum diff_kind kind;
-    const char *path; /* in the new tree, or in the old one if it was removed */
-    const char *from; /* the old path if it was renamed; otherwise NULL */
+    const char *path; /* the path in the new tree, or in the old tree if it was removed */
+    const char *from; /* the old path of a renamed file; otherwise NULL */
     uint32_t mode;
     bool differs[DIFF_ASPECT_COUNT];
 };
 
 struct diff_list {
     struct sorter lines;
-    struct scratch_buf removed; /* a list of the paths of the lines that are DIFF_REMOVED */
-    bool may_be_lost;           /* for the caller to set: those lines are DIFF_MISSING instead */
+    struct scratch_buf removed; /* the paths of all DIFF_REMOVED lines */
+    bool may_be_lost;           /* set by the caller to report removed paths as DIFF_MISSING */
 };
 
-/* Returns true if the snapshot may omit transient files of this entry, which may be TREE_NONE. */
+/* Returns true if the snapshot may omit files of `directory` because they are transient.
+ * `directory` may be TREE_NONE. */
 bool diff_side_may_omit(const struct diff_side *side, uint32_t directory);
 
 void diff_list_init(struct diff_list *list);
 /* Compares two trees that have been scanned, and adds the differences to `list`. A file that one
  * snapshot may have omitted is not listed. Stops the run if something cannot be read. */
 void diff_list_add(struct diff_side *old, struct diff_side *new, struct diff_list *list);
-/* Takes the next line in the order of paths, which is valid until the next call. Nothing can be
- * added afterwards. Returns false at the end. */
+/* Sets *ret to the next difference in path order, valid until the next call. Returns false at the
+ * end. No line can be added after the first call. */
 bool diff_list_next(struct diff_list *list, struct diff_line *ret);
 void diff_list_free(struct diff_list *list);
 
-/* Both print the list to standard output, in the formats of toystore-snapshots(7). */
+/* Print the differences to standard output, as text or as JSON; see toystore-snapshots(7). */
 void diff_print_text(struct diff_list *list);
 void diff_print_json(struct diff_list *list);
 

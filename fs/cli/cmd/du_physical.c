@@ -28,14 +28,15 @@ struct meter {
     struct store_io io;
     unsigned copies;
     struct du_sums sums;
-    struct slice line;          /* the subdirectory that has the current file; empty: none */
-    size_t top_size;            /* of the path of the measured directory */
+    struct slice line; /* name of the subdirectory that contains the current file; empty if none */
+    size_t top_size;   /* length of the path of the measured directory */
     struct scratch_map entered; /* a set: the inode numbers of the directories that were walked */
-    struct buf are_new;         /* by depth: whether the walk is in that one for the first time */
+    /* For each depth, whether the walk is in that directory for the first time. */
+    struct buf are_new;
     size_t asking;
     bool answered;
-    enum toystore_status failure; /* of a chunk of the current file */
-    unsigned failures;            /* each was printed */
+    enum toystore_status failure; /* error from the size request for a chunk of the current file */
+    unsigned failures;            /* number of errors printed */
 };
 
 static bool has_stopped(const struct meter *meter)
@@ -177,7 +178,8 @@ static void directories_on_counted(void *arg, const struct toystore_result *resu
 }
 
 /* A walk misses a directory that moves into the part that it has passed. The nodes' count does not
- * (PROTOCOL 14), so the walk is repeated until it has entered as many. */
+ * (protocol/directory-usage.md#concurrent-renames), so the walk is repeated until it has entered as
+ * many. */
 static void measure_all_files(struct meter *meter, struct vfs_node *top)
 {
     uint64_t directories = 0;

@@ -1,5 +1,6 @@
-/* See du_sums.h. A line is identified by the hash of its name. The items are sorted by id and line,
- * which finds the repeated ones; the others by line; and the lines by size and name. */
+/* Sums the sizes for `toystore du --physical`; see du_sums.h. A line is identified by the hash of
+ * its name. The items are sorted by id and line, which finds the repeated ones; the others by line;
+ * and the lines by size and name. */
 #include "cli/cmd/du_sums.h"
 
 struct item_key {

@@ -17,7 +17,7 @@ struct du_sums {
     struct temporary_file file;
     struct scratch scratch;
     struct sorter items, lines, ranking;
-    struct du_sizes total; /* after du_sums_finish() */
+    struct du_sizes total; /* sizes of the whole tree; valid after du_sums_finish() */
 };
 
 void du_sums_init(struct du_sums *sums);

@@ -1,4 +1,4 @@
-/* forget: `toystore history --forget PATH` (PROTOCOL 12).
+/* forget: `toystore history --forget PATH` (protocol/snapshot-expiry.md#forgetting).
  *
  * Collects every file that a snapshot shows at the path, and enters the files in the history
  * settings. In a versioned bucket, it adds the data files of the key's deleted versions, and leaves
@@ -22,9 +22,11 @@
 
 #define SECOND_US 1000000ull
 enum {
-    RECLAIM_S = 10,       /* a process deletes its garbage, or lists it, within this time */
-    OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
-    ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
+    RECLAIM_S = 10, /* a process deletes its garbage, or lists it, within this time */
+    OPEN_S = 3600,  /* time allowed for a deleted file to be closed, which its chunks outlast */
+    /* An erased file stays listed in the settings at least this long, and until the snapshots that
+     * it concerns are gone. */
+    ENTRY_KEPT_S = 86400,
     POLL_MS = 300,
     DELETION_POLLS = 100, /* a file's record is deleted up to 15 s after its last name */
     PURGES_MAX = 2,
@@ -33,15 +35,17 @@ enum {
 
 struct forget {
     struct file_version now;
-    uint64_t times_us[SNAPSHOTS_MAX + 1]; /* of the snapshots */
+    uint64_t times_us[SNAPSHOTS_MAX + 1]; /* the times of the snapshots */
     size_t time_count;
-    struct forgotten list[SNAPSHOT_FORGOTTEN_MAX]; /* until_us is relative to the time of entry */
+    /* The files to erase; until_us is relative to the time when they are entered in the
+     * settings. */
+    struct forgotten list[SNAPSHOT_FORGOTTEN_MAX];
     size_t count;
     bool too_many, was_directory, was_link, has_old_version, history_is_off;
-    bool stays;      /* one of the files has contents now, at this path or another */
-    uint64_t serial; /* of the settings, once it is entered */
-    struct file_version
-        deleted[2 * (SNAPSHOTS_MAX + 1)]; /* a version of each deleted file with a record */
+    bool stays;      /* true if one of the files still has contents, at this path or another */
+    uint64_t serial; /* the settings' forget_serial for this erasure, once it is stored */
+    /* One version of each deleted file that had a file record. */
+    struct file_version deleted[2 * (SNAPSHOTS_MAX + 1)];
     size_t deleted_count;
     struct key_versions versions;
     struct staged_versions staged;
@@ -51,7 +55,8 @@ struct forget {
     /* The snapshots that show another file at the path than the present does. */
     uint64_t replaced_us[SNAPSHOTS_MAX + 1];
     size_t replaced_count;
-    uint64_t survivor_us; /* the newest of them that still shows it after the erasure, or 0 */
+    /* The newest of `replaced_us` that still shows the old file after the erasure, or 0. */
+    uint64_t survivor_us;
 };
 
 /* Waits until the chunks that were replaced or deleted before this call have left the processes

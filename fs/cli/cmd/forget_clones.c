@@ -50,13 +50,13 @@ static bool exists_now(struct store_io *present, const struct walk_step *step)
 }
 
 /* Returns 1 if the `trash` of a snapshot has a clone, 0 if not, or else a negative errno. */
-static int search_trash(const struct hidden_clones *clones, struct store_io *past,
+static int search_trash(const struct hidden_clones *clones, struct store_io *snapshot,
                         struct store_io *present, struct vfs_node *trash, const char *name)
 {
     struct walk walk;
     const struct walk_step *step;
     int result = 0;
-    walk_begin(&walk, past, (struct vfs_path){.at = trash},
+    walk_begin(&walk, snapshot, (struct vfs_path){.at = trash},
                (struct walk_options){.detail = VFS_LIST_BRIEF});
     while (result <= 0 && (step = walk_next(&walk)) != NULL) {
         if (step->failure != NULL && step->failure->error != -ENOENT)
@@ -69,7 +69,7 @@ static int search_trash(const struct hidden_clones *clones, struct store_io *pas
             result = 1;
     }
     walk_end(&walk);
-    return result == 0 && store_io_failed(past) ? -EIO : result;
+    return result == 0 && store_io_failed(snapshot) ? -EIO : result;
 }
 
 void hidden_clones_find(struct hidden_clones *clones, struct remote *remote, const char *path,
@@ -80,18 +80,18 @@ void hidden_clones_find(struct hidden_clones *clones, struct remote *remote, con
     waiting_for("the search for copies in the trash of the snapshots");
     for (size_t i = time_count;
          clones->mark_count > 0 && !hidden_clones_may_exist(clones) && i-- > 0;) {
-        struct store_io past;
+        struct store_io snapshot;
         struct reply trash = {0};
-        store_io_open_at(&past, remote, times_us[i]);
-        vfs_find_trash(past.vfs, reply_store, &trash);
-        int result = store_io_wait(&past, &trash);
+        store_io_open_at(&snapshot, remote, times_us[i]);
+        vfs_find_trash(snapshot.vfs, reply_store, &trash);
+        int result = store_io_wait(&snapshot, &trash);
         if (result == 0)
-            result = search_trash(clones, &past, &present, trash.node, path_last_name(path));
+            result = search_trash(clones, &snapshot, &present, trash.node, path_last_name(path));
         if (result > 0)
             clones->newest_us = times_us[i];
-        clones->is_unknown = result < 0 && result != -ENOENT && past.state != STORE_IO_EXPIRED;
+        clones->is_unknown = result < 0 && result != -ENOENT && snapshot.state != STORE_IO_EXPIRED;
         reply_clear(&trash);
-        store_io_close(&past);
+        store_io_close(&snapshot);
     }
     if (*remote_error(remote) != '\0')
         present.state = STORE_IO_DISCONNECTED;

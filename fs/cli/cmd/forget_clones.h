@@ -10,20 +10,21 @@
 #include "client/client.h"
 #include "rules/history_settings.h"
 
-/* Starts zeroed. */
+/* The search for clones of an erased file in the trash of snapshots. Starts zeroed. */
 struct hidden_clones {
     struct clone_mark {
         uint64_t size;
         int64_t mtime_ns;
-    } marks[2 * (SNAPSHOTS_MAX + 1)]; /* of the erased versions */
+    } marks[2 * (SNAPSHOTS_MAX + 1)]; /* size and mtime of each erased version */
     size_t mark_count;
     uint64_t newest_us; /* the time of the newest snapshot with a clone, or 0 */
-    bool is_unknown;    /* some snapshot could not be searched */
+    bool is_unknown;    /* true if some snapshot could not be searched */
 };
 
-/* Adds an old version whose clones are to be found. */
+/* Records the size and mtime of an erased file version, by which its clones are recognized. */
 void hidden_clones_add(struct hidden_clones *clones, const struct toystore_attributes *version);
-/* Searches the snapshots at `times_us` for clones of `path`. Call this after the erasure. */
+/* Searches the trash of the snapshots at `times_us` for clones of `path`. Call this after the
+ * file's old versions have been erased. */
 void hidden_clones_find(struct hidden_clones *clones, struct remote *remote, const char *path,
                         const uint64_t *times_us, size_t time_count);
 static inline bool hidden_clones_may_exist(const struct hidden_clones *clones)

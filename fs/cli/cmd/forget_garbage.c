@@ -15,14 +15,14 @@
 enum { POLL_MS = 500, READ_TRIES = 20 };
 
 struct watch {
-    struct lock_survey survey; /* its `kept` has those of the erased files that are open */
+    struct lock_survey survey; /* survey.kept lists the erased files that are still open */
     const struct erased_files *files;
-    struct map keys; /* a set: the stored keys of the path */
+    struct map keys; /* the set of store keys that the path has had */
     enum { KEYS_UNREAD, KEYS_READ, KEYS_UNKNOWN } key_state;
-    struct buf awaited; /* struct op_id: the lists that had garbage which no open file keeps */
+    struct buf awaited; /* op_ids of the garbage lists that had items which no open file keeps */
     struct op_id last_awaited;
-    uint64_t left_bytes;  /* the encoded size of that garbage, as a measure of progress */
-    bool has_erased_file; /* among that garbage */
+    uint64_t left_bytes;  /* encoded size of the garbage still awaited, as a measure of progress */
+    bool has_erased_file; /* true if the awaited garbage includes one of the erased files */
 };
 
 static void read_keys(struct watch *watch)

@@ -11,11 +11,13 @@
 #include "client/client.h"
 
 struct moved_versions {
-    uint64_t newest_us; /* the time of the newest snapshot with such a file, or 0 */
-    bool is_unknown;    /* a read has failed, and its cause was printed */
+    /* Time of the newest snapshot with the file under another path; 0 if none. */
+    uint64_t newest_us;
+    bool is_unknown; /* true if the search failed on a read; the cause was printed */
 };
 
-/* Searches the snapshots at `times_us`. Call this after the erasure. */
+/* Searches the snapshots at `times_us` for versions of the file `path` under another path of its
+ * directory. Call this after the file's old versions have been erased. */
 struct moved_versions moved_versions_find(struct store_client *client, const char *path,
                                           const uint64_t *times_us, size_t time_count);
 static inline bool moved_versions_may_exist(const struct moved_versions *moved)

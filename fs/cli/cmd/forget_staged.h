@@ -9,13 +9,14 @@
 
 #include "client/connection/remote.h"
 
-/* Where the snapshots may have a staged version of a path. */
+/* The result of a search of the snapshots for files in a mirror's staging directory. */
 struct staged_versions {
-    char *directory; /* a staging directory that has files in some snapshot, or NULL */
-    bool is_unknown; /* some snapshot could not be checked */
+    char *directory; /* a mirror's staging directory that has files in some snapshot, or NULL */
+    bool is_unknown; /* true if some snapshot could not be checked */
 };
 
-/* Searches the snapshots at `times_us`. Prints nothing. The caller frees the result. */
+/* Searches the snapshots at `times_us` for files in a mirror's staging directory, which may be
+ * versions of `path`. Prints nothing. The caller frees the result. */
 struct staged_versions staged_versions_find(struct remote *remote, const char *path,
                                             const uint64_t *times_us, size_t time_count);
 static inline bool staged_versions_may_exist(const struct staged_versions *staged)

@@ -13,11 +13,12 @@ enum { POLL_MS = 500 };
 
 struct watch {
     struct store_io io;
-    struct trash_reading reading; /* the last one */
-    struct reply call;            /* the last one on the trash itself */
-    struct map awaited;           /* a set: the ids of the first poll */
+    struct trash_reading reading; /* the result of the latest read of the trash's list */
+    struct reply call;            /* the reply to the latest request on the trash directory */
+    struct map awaited; /* the set of ids of the trees that were in the trash at the first poll */
     bool is_first_poll;
-    size_t unlisted; /* awaited trees that the trash has, and its list lacks */
+    /* Number of awaited trees in the trash directory that the trash's list lacks. */
+    size_t unlisted;
 };
 
 static bool is_awaited(struct watch *watch, uint64_t id)

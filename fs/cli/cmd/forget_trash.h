@@ -1,4 +1,5 @@
-/* The part of `toystore history --forget` for files that no path reaches (PROTOCOL 27).
+/* The part of `toystore history --forget` for files that no path reaches
+ * (protocol/trees.md#removal).
  *
  * A tree in the trash, or an unfinished copy, can have the file, another hard link of it, or a
  * clone. That data counts as current, so the erasure would leave it on the disks and in the
@@ -12,7 +13,8 @@
 
 /* The trash entries and unfinished copies that existed when the command began, and still exist. */
 struct trash_remains {
-    struct buf messages; /* each ends with a NUL */
+    /* Messages for the user about the remaining trees, each ending with a NUL. */
+    struct buf messages;
 };
 
 /* Waits until the trees that are in the trash now are deleted, or their deletion is stuck. Call

@@ -14,14 +14,16 @@
 
 enum {
     POLL_MS = 300,
-    DELETION_POLLS = 10 /* in all; a file's record is deleted shortly after its last name */
+    /* Total polls for file records, which are deleted shortly after their last name. */
+    DELETION_POLLS = 10
 };
 
 /* The bucket, key and object versions of the command's path, now or in one snapshot. */
 struct path_view {
     struct store_io io;
     struct reply reply;
-    struct vfs_node *bucket; /* NULL: the path is in none that has settings */
+    /* The bucket that contains the path; NULL if none with S3 settings does. */
+    struct vfs_node *bucket;
     ino_t bucket_number;
     char *bucket_path, *key;
     struct version_history history;

@@ -1,5 +1,6 @@
 /* The part of `toystore history --forget` for a path in a versioned bucket. Each object version has
- * a data file that no path reaches (PROTOCOL 26), and snapshots keep that too.
+ * a data file that no path reaches (protocol/object-versions.md#annexes), and snapshots keep that
+ * too.
  *
  * A function that returns false has printed the cause and set cli->client.exit_status. */
 #ifndef TOYSTORE_CLI_CMD_FORGET_VERSIONS_H
@@ -11,7 +12,7 @@
 #include "rules/history_settings.h"
 #include "vfs/versions/versions.h"
 
-/* A data file that a snapshot has, and that has been deleted since. */
+/* The data file of an S3 object version that a snapshot has, and that has been deleted since. */
 struct deleted_version {
     struct op_id identity;
     struct file_version data;
@@ -19,20 +20,21 @@ struct deleted_version {
 
 /* The object versions of one key, now and in the snapshots. Starts zeroed. */
 struct key_versions {
-    /* The extra element shows that there are too many to forget. */
+    /* The object's deleted versions. The extra element detects that there are too many to erase. */
     struct deleted_version deleted[SNAPSHOT_FORGOTTEN_MAX + 1];
     size_t deleted_count;
     /* The distinct files for which the deleted versions' chunks were first stored. */
     struct op_id origins[SNAPSHOT_FORGOTTEN_MAX + 1];
     size_t origin_count;
-    bool has_versions; /* now, or in a snapshot */
+    bool has_versions; /* true if the object has versions, now or in a snapshot */
 
     /* The rest is private. */
     struct map live; /* the identities of the versions that still exist */
     size_t noncurrent, unlisted, unreadable;
-    struct version_id oldest; /* of the noncurrent ones */
-    ino_t bucket;             /* the first in which the path has had versions, */
-    char *bucket_path, *key;  /* and where; NULL: none */
+    struct version_id oldest; /* ID of the oldest noncurrent version */
+    ino_t bucket;             /* inode number of the first bucket in which the path had versions */
+    /* Path of the S3 bucket, and the object's key in it; NULL until a bucket is found. */
+    char *bucket_path, *key;
     bool is_untidy;
     unsigned polls;
 };

@@ -1,4 +1,5 @@
-/* intervals: see intervals.h. The record is described in verdict/job_intervals.h. */
+/* Reads and changes the expected intervals of backups and mirrors in `toystore config`. The record
+ * is described in verdict/job_intervals.h. */
 #include "cli/cmd/intervals.h"
 
 #include "base/quote.h"
@@ -22,7 +23,7 @@ enum { INTERVAL_DEFAULT = -1 };
 struct stored_intervals {
     enum toystore_status status;
     struct toystore_op version;
-    json_t *intervals; /* NULL: the record is malformed */
+    json_t *intervals; /* the decoded record of intervals; NULL if it is malformed */
 };
 
 static void intervals_on_read(void *arg, const struct toystore_result *result)
@@ -95,7 +96,7 @@ json_t *config_mirror_interval_read(struct cli *cli)
 
 struct interval_change {
     const char *job;
-    int64_t interval_s; /* or INTERVAL_DEFAULT */
+    int64_t interval_s; /* the new interval; 0 for "none", or INTERVAL_DEFAULT */
 };
 
 /* Applies an interval_change to the stored record. A malformed record is replaced. */

@@ -6,13 +6,13 @@
 
 #include <jansson.h>
 
-/* Each returns the setting as a JSON string, or NULL after printing the cause and setting
- * cli->client.exit_status. */
+/* Return the expected interval between backups, or mirror runs, as a JSON string; or NULL after
+ * printing the cause and setting cli->client.exit_status. */
 json_t *config_backup_interval_read(struct cli *cli);
 json_t *config_mirror_interval_read(struct cli *cli);
 
-/* Each sets the interval from `word`, and returns the exit status. "none" also removes the recorded
- * failure of the backup or mirror. */
+/* Set the expected interval between backups, or mirror runs, from `word`, and return the exit
+ * status. "none" also removes the recorded failure of the backup or mirror. */
 int config_backup_interval_change(struct cli *cli, const char *word);
 int config_mirror_interval_change(struct cli *cli, const char *word);
 

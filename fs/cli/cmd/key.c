@@ -26,7 +26,7 @@ enum { TRIES_MAX = 100, ID_SIZE = 20, SECRET_SIZE = 40 };
 
 struct key_record {
     enum toystore_status status;
-    struct toystore_op op; /* its version; unset if there is no record */
+    struct toystore_op op; /* version of the access keys' record; unset if there is no record */
     struct s3_access_keys keys;
     bool decoded;
 };

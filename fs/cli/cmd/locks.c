@@ -19,7 +19,7 @@ struct operand {
     bool is_read;
     struct lookup lookup;
     struct toystore_op file;
-    char *directory; /* its path without symbolic links; NULL for a file */
+    char *directory; /* the operand's path without symbolic links if it is a directory, or NULL */
 };
 
 static void operand_on_stat(void *arg, const struct vfs_result *result)

@@ -24,7 +24,9 @@ struct log {
     struct buf value;
     struct admin_list list;
     bool is_corrupt;
-    bool admits_older; /* older members or commands may be at work now */
+    /* True if the protocol version allows older members or commands, whose changes the log may
+     * lack. */
+    bool admits_older;
 };
 
 static void log_on_read(void *arg, const struct toystore_result *result)

@@ -14,9 +14,9 @@
 
 struct repair {
     struct cli *cli;
-    struct arena arena; /* for one finding */
+    struct arena arena; /* memory for the repair of one finding */
     enum { HOME_UNKNOWN, HOME_FOUND, HOME_UNUSABLE } home_state;
-    struct lookup home; /* lost+found */
+    struct lookup home; /* the directory lost+found */
     bool has_adopted_file;
 
     /* The result of the last request. */
@@ -164,8 +164,9 @@ static bool adopt_file(struct repair *repair, const struct check_finding *findin
     return is_put && relist(repair, finding->key, &record, *ret_key);
 }
 
-/* A mount that recreates or renames a directory changes its location record too (PROTOCOL 11).
- * `old` is the directory's entry in a cycle, or NULL. */
+/* A mount that recreates or renames a directory changes its location record too
+ * (protocol/directory-rename.md#location-records). `old` is the directory's entry in a cycle, or
+ * NULL. */
 static bool adopt_directory(struct repair *repair, const struct check_finding *finding,
                             const struct toystore_version *old, struct slice *ret_key)
 {

@@ -7,11 +7,12 @@
 #include "client/health/check_call.h"
 #include "tree/paths.h"
 
-/* Returns the number of findings that it has acted on, after which the report is out of date.
- * Prints each repair and each failure to standard error. */
+/* Links the unreachable files of a check's `report` into lost+found, and corrects link counts.
+ * Returns the number of findings acted on, after which the report is out of date. Prints each
+ * repair and each failure to standard error. */
 size_t lost_found_repair(struct cli *cli, const struct check_report *report);
 
-/* Returns true if the finding's path is a name of a directory that has another. */
+/* Returns true if the check has found that the path is a second name of a directory. */
 bool finding_is_extra_name(const struct check_finding *finding);
 
 #endif

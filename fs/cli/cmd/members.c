@@ -31,9 +31,9 @@ struct row {
 };
 
 struct table {
-    struct row *rows; /* the first one has the headings */
+    struct row *rows; /* the table's rows; the first has the headings */
     size_t count;
-    int widths[COLUMNS]; /* 0: the column is left out */
+    int widths[COLUMNS]; /* width of each column; 0 if it is left out */
 };
 
 /* A long text loses its middle, because names often differ only at one end. The cuts fall between

@@ -6,9 +6,10 @@
 
 struct remote;
 
-/* Prints the report "members": on a terminal for reading, and otherwise with every field. Each
- * member also gets "full_percent" and "fullest", which are null for a client, and for a node that
- * does not answer or is too old. Returns false, and prints nothing, if `report` is malformed. */
+/* Prints the cluster's members from `report`, a node's report "members": as a compact table on a
+ * terminal, and otherwise with every field. Each member also gets "full_percent" and "fullest",
+ * which are null for a client, and for a node that does not answer or is too old. Returns false,
+ * and prints nothing, if `report` is malformed. */
 bool members_print(struct remote *remote, const char *report, bool as_json);
 
 #endif

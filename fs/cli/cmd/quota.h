@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-/* `files` is 0 for no limit. */
+/* One directory's quota: its path, and its limits in bytes and files. `files` is 0 for no limit. */
 #define FIELDS_quota_setting(F)                                                                    \
     F(REQUIRED, BYTES, path) F(REQUIRED, I64, bytes) F(REQUIRED, I64, files)
 REPORT_DECLARE(quota_setting)

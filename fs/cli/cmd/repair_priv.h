@@ -1,4 +1,4 @@
-/* repair_priv: what the files of the command repair share. A site is one storage node. */
+/* State and functions that the files of `toystore repair` share. A site is one storage node. */
 #ifndef TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 #define TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 
@@ -12,35 +12,38 @@ enum { POLL_MS = 250, ERROR_SIZE = 300 };
 struct site {
     char address[MEMBER_ADDRESS_SIZE];
     struct remote *remote;
-    struct repair_report *progress; /* the latest that the node has sent; NULL only if `done` */
-    /* The starting points of counters wrap around after a restart; see carry_counters(). */
+    struct repair_report *progress; /* the node's latest progress report; NULL only if `done` */
+    /* The node's counters when the repair began; totals are differences from them. After a restart
+     * of the node they wrap below zero; see carry_counters(). */
     uint64_t read_before, corrupt_before, repaired_before;
-    uint64_t done_before; /* a measure of the work done, at the last poll */
-    time_t moved_s;       /* when that measure last changed */
+    /* A measure of the node's repair progress at the last poll, to detect a stall. */
+    uint64_t done_before;
+    time_t moved_s; /* monotonic time of the node's last progress; 0 restarts the stall timer */
     uint64_t swept_before, missing_before;
-    uint64_t passes_before; /* of the node's fetching of missing chunks */
-    long long others_found; /* chunks that the other nodes have got back, at the last poll */
-    uint64_t lost_before;   /* files that the node had found lost */
+    uint64_t passes_before; /* baseline of the node's count of passes that fetch missing chunks */
+    long long others_found; /* chunks that the other nodes had recovered at the last poll */
+    uint64_t lost_before;   /* number of lost files that the node had found before this repair */
     struct stall stall;
-    struct text_list troubles; /* lines that say what could not be repaired */
-    struct arena arena;        /* of those lines */
+    struct text_list troubles; /* messages about the data that could not be repaired */
+    struct arena arena;        /* owns the strings of `troubles` */
     enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
-    bool has_begun; /* a further ROUND_BEGIN joins no earlier round */
+    /* True after the first request: a later ROUND_BEGIN then opens a new repair round. */
+    bool has_begun;
     bool done;
 };
 
 struct round {
     struct site *sites;
     size_t count;
-    unsigned unreached; /* storage nodes that are dead, or do not answer */
+    unsigned unreached; /* number of storage nodes that are dead or do not answer */
     struct remote *remote;
     uint64_t health_asked_ms;
-    struct health health; /* empty until a node stops making progress */
+    struct health health; /* the cluster's health, fetched only once a node stops making progress */
 };
 
 /* ---- repair_members.c ---- */
-/* Allocates round->sites, and fills it with the nodes that need a repair. Dead ones count as
- * unreached. Returns false, after printing the cause, if `node` sends no list of members. */
+/* Allocates round->sites, and fills it with the storage nodes to repair. Dead ones are counted in
+ * round->unreached. Returns false, after printing the cause, if `node` sends no list of members. */
 bool repair_find_sites(struct round *round, const char *node);
 
 /* ---- repair_site.c: a node that fails is reported, is done, and counts as unreached ---- */

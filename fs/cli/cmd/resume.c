@@ -1,5 +1,6 @@
 /* toystore resume: lets a node that has crashed recover without the nodes that are down, and waits
- * until it has. The node refuses if that could lose an fsynced write (PROTOCOL 7). */
+ * until it has. The node refuses if that could lose an fsynced write
+ * (protocol/recovery.md#ways-to-recover). */
 #include "cli/cli.h"
 #include "client/settings/change_log.h"
 #include "client/health/health.h"

@@ -28,12 +28,12 @@ enum { SCANS_MAX = 5 };
 struct rewriter {
     struct store_io io;
     const char *directory;
-    struct scratch_map visited; /* a set of inode numbers */
+    struct scratch_map visited; /* the set of inode numbers already visited */
     struct progress progress;
-    struct reply reply; /* of the current file */
+    struct reply reply; /* the reply to the latest request on the current file */
     uint64_t files, bytes;
-    unsigned failures; /* each was printed */
-    bool stopped;      /* all further files would fail too */
+    unsigned failures; /* number of errors printed */
+    bool stopped;      /* true after an error with which all further files would fail too */
 };
 
 static bool file_on_progress(void *arg, uint64_t bytes)

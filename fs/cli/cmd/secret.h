@@ -5,11 +5,12 @@
 #include <stdbool.h>
 
 struct secret_wanted {
-    const char *client; /* a directory for a client's key and certificates; or NULL */
-    bool http;          /* print the HTTP password */
-    bool metrics;       /* that password reads only metrics and health */
-    bool reads_only;    /* the certificate or password is read-only */
-    const char *below;  /* it is limited to this directory; NULL: no limit */
+    const char *client; /* directory for a new client key and certificates, or NULL */
+    bool http;          /* true to print the HTTP password */
+    bool metrics;       /* true to limit the HTTP password to metrics and health */
+    bool reads_only;    /* true to make the certificate or password read-only */
+    /* Directory to which the certificate or password is limited; NULL: no limit. */
+    const char *below;
 };
 
 #endif

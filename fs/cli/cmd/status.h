@@ -4,7 +4,8 @@
 
 struct status_report;
 
-/* Prints a decoded report, and deletes the fields that are in JSON only from its source. */
+/* Prints a node's status report as text. As a side effect, deletes the JSON-only fields from the
+ * JSON that `status` was decoded from. */
 void status_render(struct status_report *status);
 
 #endif

@@ -1,5 +1,6 @@
-/* top_rates: see top_rates.h. Each member's counters are divided by the time on its own monotonic
- * clock, so neither a late reply nor a wrong wall clock distorts a rate. */
+/* Computes the rates of `toystore top`; see top_rates.h. Each member's counters are divided by the
+ * time on its own monotonic clock, so neither a late reply nor a wrong wall clock distorts a
+ * rate. */
 #include "cli/cmd/top_rates.h"
 
 #include "base/map.h"

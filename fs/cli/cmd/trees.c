@@ -1,4 +1,4 @@
-/* toystore rm -r and toystore cp. */
+/* The commands `toystore rm -r` and `toystore cp`, which remove and copy directory trees. */
 #include "base/quote.h"
 #include "buckets/public.h"
 #include "cli/cli.h"

@@ -1,4 +1,4 @@
-/* What undelete does for an S3 bucket that it creates. Snapshots do not cover a bucket's settings,
+/* Restores the settings of an undeleted S3 bucket. Snapshots do not cover a bucket's settings,
  * which are deleted with it. If they still exist, the new bucket gets them, but its lifecycle rules
  * stay disabled, as after a restore. Object versions are not restored. The command names whatever
  * is missing, and fails. */
@@ -73,7 +73,7 @@ static int64_t report_versions(const struct undeletion *undeletion, struct bucke
     return error < 0 ? error : count;
 }
 
-bool undelete_bucket(const struct undeletion *undeletion, struct store_io *past,
+bool undelete_bucket(const struct undeletion *undeletion, struct store_io *snapshot,
                      struct store_io *present, const struct clone_directory *directory)
 {
     const struct reply *old = directory->source;
@@ -82,9 +82,9 @@ bool undelete_bucket(const struct undeletion *undeletion, struct store_io *past,
         bucket_announce_public(directory->path);
     if (!bucket_is_marked(old->node))
         return true;
-    struct bucket source = {.io = past, .node = old->node, .path = directory->path};
+    struct bucket source = {.io = snapshot, .node = old->node, .path = directory->path};
     int64_t keys = report_versions(undeletion, &source);
-    bool is_complete = !store_io_failed(past) &&
+    bool is_complete = !store_io_failed(snapshot) &&
                        restore_settings(&source, present, directory->target, keys > 0) && keys == 0;
     bucket_close(&source);
     return is_complete;

@@ -1,5 +1,5 @@
 /* toystore upgrade: shows the state of an upgrade, or with --finish activates the newest protocol
- * version despite the holds (PROTOCOL 8).
+ * version despite the holds (protocol/versions.md#holds).
  *
  * --finish changes nothing unless all members answer and support that version. Once one storage
  * node has accepted the request, the cluster completes the activation without this command. */

@@ -1,4 +1,4 @@
-/* upgrade_print: see upgrade_print.h. */
+/* Prints the state of an upgrade for `toystore upgrade`, as text or as JSON. */
 #include "cli/cmd/upgrade_print.h"
 
 #include "base/quote.h"

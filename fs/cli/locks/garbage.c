@@ -33,8 +33,9 @@ const char *garbage_read_census(struct store_io *io)
 
 struct answer {
     enum toystore_status status;
-    struct buf value;                   /* of a get */
-    struct op_id lists[PAGE_LISTS_MAX]; /* of a listing, as are the other fields */
+    struct buf value; /* the value that a get has returned */
+    /* One page of a listing of the garbage lists, which the fields below describe. */
+    struct op_id lists[PAGE_LISTS_MAX];
     size_t count;
     uint64_t after;
     bool has_more;
@@ -142,7 +143,7 @@ struct own_garbage {
     struct store_face face;
     struct session session;
     uint64_t lists;
-    uint64_t unkept; /* items, in the first list that has any */
+    uint64_t unkept; /* number of items that no open file keeps, in the first list that has any */
 };
 
 static void own_on_item(void *arg, const struct op_id *list, const struct garbage_item *item)

@@ -1,5 +1,6 @@
 /* Blocking reads of the garbage lists, and of the open lists that decide which garbage is kept
- * (PROTOCOL 28). The reads use strict quorums, and hold one garbage list in memory at a time.
+ * (protocol/open-files.md#garbage). The reads use strict quorums, and hold one garbage list in
+ * memory at a time.
  *
  * Each read returns NULL, or else the cause of its failure, which lasts like a result of quote.h.
  * It may have visited some items by then. */
@@ -9,16 +10,20 @@
 #include "client/files/store_io.h"
 #include "fs/core/open/census.h"
 
-/* Gets an item of the garbage list `list`. It may block, and must copy what it keeps. */
+/* Callback for each item of `list`, a stored list of data that awaits deletion. It may block, and
+ * must copy any data that it keeps. */
 typedef void garbage_visit_fn(void *arg, const struct op_id *list, const struct garbage_item *item);
 
-/* Brings the census of the remote up to date. */
+/* Refreshes the connection's view of which files are open in the cluster (the census). Returns
+ * NULL, or the cause of a failure. */
 const char *garbage_read_census(struct store_io *io);
-/* Visits the items of one list, which has none once it is deleted. */
+/* Calls `visit` for each item of the garbage list `list`; a deleted list has none. Returns NULL, or
+ * the cause of a failure. */
 const char *garbage_read_list(struct store_io *io, const struct op_id *list,
                               garbage_visit_fn *visit, void *arg);
 const char *garbage_read_all(struct store_io *io, garbage_visit_fn *visit, void *arg);
-/* Waits until the garbage that this command has stored is deleted, except what open files keep. */
+/* Waits until the garbage that this command has listed is deleted, except data that open files
+ * keep. Returns NULL, or the cause of a failure. */
 const char *garbage_await_own(struct store_io *io);
 
 static inline struct replaced_versions garbage_versions(const struct garbage_item *item)

@@ -15,7 +15,8 @@ enum { ASK_MS = 30000 };
 
 struct question {
     struct holder *holder;
-    const char *only; /* see struct lock_survey; NULL: no locks are wanted */
+    /* Id of the only file to ask about; "" for all files; NULL to ask for no locks. */
+    const char *only;
 };
 
 /* ---- in a child process, whose exit frees the reports ---- */

@@ -1,5 +1,6 @@
-/* Joins garbage with the announcements that keep it, for `toystore locks --open` (PROTOCOL 28).
- * Garbage that no announcement keeps only waits for its deletion, and gets no row. */
+/* Joins garbage with the announcements that keep it, for `toystore locks --open`
+ * (protocol/open-files.md#announcing). Garbage that no announcement keeps only waits for its
+ * deletion, and gets no row. */
 #include "cli/locks/garbage.h"
 #include "cli/locks/survey.h"
 

@@ -17,14 +17,14 @@ enum { SHORT_SEARCH_ENTRIES = 20000, SHORT_SEARCH_MS = 3000, DEPTH_MAX = 2048 };
 
 struct finder {
     struct lock_survey *survey;
-    struct map paths; /* of directories, by key prefix; "" if unknown */
+    struct map paths; /* a directory's key prefix -> its path, or "" if unknown */
     unsigned depth;
-    size_t unknown, unlinked; /* files that the search may still find */
+    size_t unknown, unlinked; /* numbers of files that a search of the tree may still find */
 };
 
 struct location {
-    int error;  /* -ENOENT: it has no name, and `path` is the last one */
-    char *path; /* NULL: unknown */
+    int error;  /* -ENOENT if the file has no name; `path` is then its last one */
+    char *path; /* the file's path; NULL if unknown */
     bool has_other_names;
 };
 

@@ -20,7 +20,7 @@ struct reader {
     bool is_idle, has_more;
     uint64_t after;
     enum toystore_status failure;
-    struct map sessions; /* to `retired` or `in_force` */
+    struct map sessions; /* session -> the address of `retired` or of `in_force` */
     char retired, in_force;
     struct buf ranges; /* struct session: the retired ranges of days */
     uint64_t ranges_after;

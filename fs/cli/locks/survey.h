@@ -1,4 +1,4 @@
-/* What `toystore locks` learns about the locks of a cluster, in three steps.
+/* Collects the file locks of a cluster for `toystore locks`, in three steps.
  *
  * 1. The lock records say which sessions have locks on which files (records.c).
  * 2. The mounts with those sessions add the locks under their delegations, and the names under
@@ -21,7 +21,7 @@
 #include "wire/messages.h"
 #include "fs/core/store/report_decode.h"
 
-/* What the child process that has asked a mount sends to the command. */
+/* A mount's list of its locked files, as the child process that queried the mount passes it on. */
 #define FIELDS_holder_answer(F) F(OPTIONAL, BYTES, mount) F(REQUIRED, locked_file_info_list, files)
 REPORT_DECLARE(holder_answer)
 
@@ -30,60 +30,64 @@ struct holder {
     enum {
         HOLDER_UNASKED,
         HOLDER_SILENT,
-        HOLDER_ANSWERED, /* but without a list of its locks */
+        HOLDER_ANSWERED, /* the mount has answered, but without a list of its locks */
         HOLDER_LISTED
     } state;
-    struct holder_answer *answer; /* may be NULL */
-    char *failure;                /* why it has not listed its locks */
+    /* The mount's reply; NULL if it was not asked or did not answer. */
+    struct holder_answer *answer;
+    char *failure; /* why the mount has not listed its locks */
     bool is_gap_noted;
 };
 
 struct lock_row {
     enum lock_entry_type what;
     struct lock lock;
-    struct holder *holder; /* NULL: unknown */
+    struct holder *holder; /* the mount that holds or awaits the lock; NULL if unknown */
 };
 
 struct locked_file {
     char id[OP_TEXT_SIZE + 1];
     struct toystore_op file;
-    bool has_record;                     /* `record` was read */
-    struct lock_record record;           /* the entries that have no row yet */
-    const struct locked_file_info *hint; /* a mount's report of it; may be NULL */
+    bool has_record; /* true if the file's lock record was read into `record` */
+    /* The entries of the file's lock record that are not in `rows` yet. */
+    struct lock_record record;
+    /* A mount's report of the file, which helps to find its path; or NULL. */
+    const struct locked_file_info *hint;
     struct lock_row *rows;
     size_t row_count;
     enum {
         PLACE_UNKNOWN,
-        PLACE_FOUND,    /* at `path` */
-        PLACE_UNLINKED, /* `path` is its last one, or NULL */
-        PLACE_OUTSIDE   /* it has no name below the directory that was asked for */
+        PLACE_FOUND,    /* the file is at `path` */
+        PLACE_UNLINKED, /* the file is deleted; `path` is its last path, or NULL */
+        PLACE_OUTSIDE   /* the file has no name below the directory that the user named */
     } place;
     char *path;
 };
 
-/* The garbage of one file that one session keeps. */
+/* The deleted or replaced data of one file that stays on disk because one session has it open. */
 struct kept_file {
     struct toystore_op file;
     struct session session;
     uint64_t bytes;
-    const char *key;       /* of its last name, or "" */
-    struct holder *holder; /* NULL: unknown */
-    const char *path;      /* its current or last one; NULL: unknown */
+    const char *key;       /* store key of the file's last name, or "" */
+    struct holder *holder; /* the mount that has the file open; NULL if unknown */
+    const char *path;      /* the file's current or last path; NULL if unknown */
     struct optional_bool is_unlinked;
 };
 
 struct lock_survey {
     struct store_client *client;
     struct store_io io;
-    char only[OP_TEXT_SIZE + 1]; /* the one file that was asked for, or "" */
+    char only[OP_TEXT_SIZE + 1]; /* id of the only file to list, or "" to list all */
     bool has_all_records;
-    struct map files; /* by id */
-    struct map kept;  /* struct kept_file, by session and file */
+    struct map files; /* file id -> struct locked_file */
+    struct map kept;  /* session and file -> struct kept_file: deleted data that open files keep */
     struct roster roster;
-    struct holder *holders; /* in the order of the roster */
-    struct map directories; /* the mounts' reports of directories, by key prefix */
-    struct text_list gaps;  /* sentences */
-    struct arena arena;     /* of the gaps, the kept files and the listing */
+    struct holder *holders; /* one for each member of `roster`, in the same order */
+    /* Key prefix -> a mount's report of that directory, used to find paths. */
+    struct map directories;
+    struct text_list gaps; /* messages for the user about information that could not be collected */
+    struct arena arena;    /* owns `gaps`, the items of `kept`, and the printed listing */
 };
 
 /* ---- survey.c ---- */
@@ -104,10 +108,12 @@ void survey_find_paths(struct lock_survey *survey, const char *top);
 
 /* ---- the steps with --open ---- */
 void survey_read_kept(struct lock_survey *survey);
-/* Adds the item's bytes for each session that keeps it, according to the last census. */
+/* Adds the size of a deleted file's data (`item`) to survey->kept, for each session that had the
+ * file open at the last garbage_read_census(). */
 void survey_add_kept(struct lock_survey *survey, const struct garbage_item *item);
 void survey_ask_keepers(struct lock_survey *survey);
-/* `top` is the path that the user has named, or "". */
+/* Finds the paths of the open files in survey->kept. `top` is the path that the user named, or
+ * "". */
 void survey_find_kept_paths(struct lock_survey *survey, const char *top);
 
 #endif

@@ -1,5 +1,6 @@
-/* See change_numbers.h. A description is read from its end, because the path or name in its middle
- * may contain any text, and may have been shortened. */
+/* Parses the numbers in a logged administrative change; see change_numbers.h. A description is read
+ * from its end, because the path or name in its middle may contain any text, and may have been
+ * shortened. */
 #include "cli/parse/change_numbers.h"
 
 #include "client/size.h"

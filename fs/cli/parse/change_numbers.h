@@ -8,9 +8,9 @@
 
 struct change_numbers {
     enum { CHANGE_SETS_NO_NUMBER, CHANGE_SETS_QUOTA, CHANGE_SETS_SIZE, CHANGE_SETS_INTERVAL } kind;
-    uint64_t bytes;   /* of a quota or a size */
-    uint64_t files;   /* of a quota; 0: no limit */
-    uint64_t seconds; /* of an interval */
+    uint64_t bytes;   /* the quota's byte limit, or the size that was set */
+    uint64_t files;   /* the quota's file limit; 0: no limit */
+    uint64_t seconds; /* the interval that was set */
 };
 
 /* Parses the quota, size or interval in a logged change; CHANGE_SETS_NO_NUMBER if it has none. */

@@ -34,10 +34,10 @@ static const char unclear[] =
 
 struct reader {
     struct key_pair *pair;
-    const char *problem;    /* the first one */
-    char *loose[LOOSE_MAX]; /* lines without a label */
-    size_t loose_count;     /* may exceed LOOSE_MAX */
-    /* Of a CSV file whose header has been read: */
+    const char *problem;    /* the first parse error, or NULL */
+    char *loose[LOOSE_MAX]; /* the input lines that have no label */
+    size_t loose_count;     /* number of lines without a label; may exceed LOOSE_MAX */
+    /* The delimiter and the columns of a CSV file, once its header has been read. */
     char delimiter;
     size_t id_column, secret_column;
 };

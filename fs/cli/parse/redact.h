@@ -15,16 +15,16 @@ enum option_class { OPTION_IS_UNKNOWN, OPTION_IS_FLAG, OPTION_HAS_VALUE };
 enum option_class redact_classify_option(const char *name);
 
 enum log_format {
-    LOG_OF_PROCESS, /* standard error, which other programs may share */
-    LOG_OF_SYSTEM,  /* a file of syslog */
-    LOG_OF_JOURNAL  /* the journal, with systemd's lines about the node's service */
+    LOG_OF_PROCESS, /* a process's standard error, which other programs may share */
+    LOG_OF_SYSTEM,  /* a syslog file */
+    LOG_OF_JOURNAL  /* the systemd journal, including systemd's lines about the node's service */
 };
 /* Copies toystore's own log lines to `out`, minus rejected option text, which may be secret. */
 void redact_log(struct slice text, enum log_format format, struct buf *out);
 
-/* Appends `text` without the `secrets`, or their beginnings of at least REDACT_MATCH_MIN bytes, and
- * without words that have the form of a generated secret, password or S3 key, or that may be
- * the ID of a revoked key. */
+/* Appends `text` to `out` with secrets redacted: the `secrets`, their prefixes of at least
+ * REDACT_MATCH_MIN bytes, and words that have the form of a generated secret, password or S3 key,
+ * or that may be the ID of a revoked key. */
 void redact_secrets(struct slice text, const struct slice *secrets, size_t count, struct buf *out);
 
 #endif

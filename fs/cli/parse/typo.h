@@ -6,10 +6,10 @@
 
 enum { TYPO_CLOSEST_MAX = 3 };
 
-/* Set `word`, and zero the rest. */
+/* The search for suggestions for a mistyped word. To start, set `word` and zero the rest. */
 struct typo {
     struct slice word;
-    const char *closest[TYPO_CLOSEST_MAX]; /* all equally close */
+    const char *closest[TYPO_CLOSEST_MAX]; /* the best suggestions so far, all equally close */
     size_t count, distance;
 };
 

@@ -11,12 +11,12 @@ enum when_kind {
     /* Any other ISO 8601 calendar date with an optional time and zone, or @SECONDS since 1970. A
      * space may replace the T. The default zone is UTC, and the default time is midnight. */
     WHEN_AT_OR_BEFORE,
-    WHEN_AGE /* a duration before now */
+    WHEN_AGE /* a duration before now, such as 2h */
 };
 
 struct when {
     enum when_kind kind;
-    int64_t us; /* since 1970 (negative before), or the age */
+    int64_t us; /* microseconds since 1970 (negative before), or the age for WHEN_AGE */
 };
 
 /* Parses a time or an age (see enum when_kind). Returns NULL and sets *ret, or returns a static

@@ -103,7 +103,7 @@ static int write_archive(const struct bundle *bundle, int fd)
 
 struct draft {
     int fd;
-    char path[PATH_MAX + 32]; /* "": it has no name */
+    char path[PATH_MAX + 32]; /* name of the temporary file; "" if it has none */
 };
 
 static int draft_open(const char *path, struct draft *ret)

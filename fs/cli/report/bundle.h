@@ -9,17 +9,19 @@
     "names, user names and addresses, so read it before you publish it."
 
 struct bundle {
-    const char *path; /* "-": standard output */
-    const char *top;  /* the directory in the archive */
+    const char *path; /* the archive file to write; "-" for standard output */
+    const char *top;  /* name of the top-level directory inside the archive */
     struct facts facts;
 };
 
-/* Returns `text` without any FACT_SECRET (redact_secrets()). The caller frees the result. */
+/* Returns a copy of `text` with the collected secrets (FACT_SECRET) redacted. The caller frees
+ * it. */
 char *bundle_redact(const struct bundle *bundle, const char *text);
 
-/* Both take a bundle. The first checks that its file can be created. The second writes a tar.gz of
- * all parts, each through bundle_redact(), and of a README that lists what is missing. The file has
- * mode 600, appears complete or not at all, and never replaces another. */
+/* Jobs whose argument is a struct bundle. bundle_check() checks that the report's file can be
+ * created. bundle_write() writes a tar.gz of all parts, each through bundle_redact(), and of a
+ * README that lists what is missing. The file has mode 600, appears complete or not at all, and
+ * never replaces another. */
 job_fn bundle_check, bundle_write;
 
 #endif

@@ -17,7 +17,8 @@ enum { NAME_SIZE = 700 };
 
 struct contact {
     const char *node;
-    const char *secret_file; /* "": this machine's, if it is readable */
+    /* Path of the cluster secret; "" for this machine's default, if it is readable. */
+    const char *secret_file;
 };
 
 /* The output of ask_contact(). */

@@ -8,21 +8,19 @@
 
 #define CONTACT_WITHOUT_SECRET "-"
 
-/* The comments name the argument, if there is one. */
-
 /* ---- machine.c ---- */
 job_fn collect_system, collect_process_list, collect_mount_list;
-job_fn collect_process_state; /* a FACT_PROCESS */
-job_fn collect_mount;         /* a FACT_MOUNT */
+job_fn collect_process_state; /* collects the state of one local process; `arg` is a FACT_PROCESS */
+job_fn collect_mount;         /* collects the node address of one mount; `arg` is a FACT_MOUNT */
 
 /* ---- settings.c ---- */
 job_fn collect_service_settings, collect_fstab;
-job_fn collect_secrets;          /* the path of a secret file */
-job_fn collect_process_settings; /* a FACT_PROCESS */
+job_fn collect_secrets; /* collects the secrets to redact; `arg` is the path of a secret file */
+job_fn collect_process_settings; /* collects the options of one process; `arg` is a FACT_PROCESS */
 
 /* ---- logs.c ---- */
 job_fn collect_journal, collect_syslog;
-job_fn collect_process_log; /* a FACT_PROCESS */
+job_fn collect_process_log; /* collects the log of one local process; `arg` is a FACT_PROCESS */
 /* Adds a FACT_MISSING for each log of a node or mount that was expected but not found. */
 void logs_note_missing(struct facts *facts);
 

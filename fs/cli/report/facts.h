@@ -6,15 +6,16 @@
 #include "cli/jobs.h"
 
 enum fact_kind {
-    /* name; value */
-    FACT_PART = 'A', /* a file of the archive; its content */
-    FACT_MISSING,    /* what is missing; why */
-    FACT_SECRET,     /* a text that must not appear */
-    FACT_PROCESS,    /* the id of a local node's or mount's process; its program */
-    FACT_MOUNT,      /* a local mount point */
-    FACT_CONTACT,    /* the address of a local member; see use_contact() in cluster.c */
-    FACT_SEED,       /* like FACT_CONTACT, for a seed */
-    FACT_SYSLOG      /* a process that logs to the journal or to syslog */
+    FACT_PART = 'A', /* a file of the archive: `name` is its path, and `value` its content */
+    FACT_MISSING, /* an item that could not be collected: `name` is the item, `value` the cause */
+    FACT_SECRET,  /* `name` is a secret that must be redacted from the report */
+    FACT_PROCESS, /* a local node or mount process: `name` is its pid, and `value` its program */
+    FACT_MOUNT,   /* `name` is the mount point of a local toystore mount */
+    /* A local member: `name` is its address, and `value` its secret file (see use_contact() in
+     * cluster.c). */
+    FACT_CONTACT,
+    FACT_SEED,  /* a seed node: `name` is its address, and `value` the secret file to use */
+    FACT_SYSLOG /* a process that logs to the journal or syslog: its pid and its program */
 };
 
 struct fact {

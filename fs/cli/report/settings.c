@@ -19,7 +19,7 @@ enum { VALUE_SIZE = 320 };
 
 /* The options needed to contact a node or mount. If one is repeated, its first value counts. */
 struct member_options {
-    const char *pid; /* of the process whose paths these are; or NULL */
+    const char *pid; /* the process whose root and working directory resolve the paths; or NULL */
     char config[PATH_MAX], secret_file[PATH_MAX];
     char host[VALUE_SIZE], rpc_port[VALUE_SIZE], seeds[TOYSTORE_SEEDS_MAX][VALUE_SIZE];
     size_t seed_count;
