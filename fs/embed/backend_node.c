@@ -1,3 +1,4 @@
+/* Passes the file layer's requests and timers to the node in this process; see backend_node.h. */
 #include "embed/backend_node.h"
 
 #include "embed/node_degraded.h"

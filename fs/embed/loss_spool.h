@@ -1,11 +1,12 @@
-/* loss_spool: the spool (spool.h) of the losses that a mount could not deliver to its cluster
- * (PROTOCOL 18). Any later mount or command delivers them. */
+/* Local files (spool.h) with the reports of lost data that a mount could not deliver to its cluster
+ * (protocol/losses.md#recording-a-loss). Any later mount or command delivers them. */
 #ifndef TOYSTORE_LOSS_SPOOL_H
 #define TOYSTORE_LOSS_SPOOL_H
 
 #include "system/spool.h"
 
-/* `cluster` is the cluster's id in hexadecimal. */
+/* Returns where undelivered reports of lost data are saved. `cluster` is the cluster's id in
+ * hex. */
 static inline struct spool_place loss_spool_place(const char *cluster)
 {
     return (struct spool_place){.name = ".losses", .cluster = cluster, .size_max = 64 << 10};

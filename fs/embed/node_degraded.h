@@ -6,7 +6,8 @@
 
 struct toystore;
 
-/* Returns true if the cluster uses witnesses, and a data node is unreachable. Thread-safe. */
+/* Returns true if new chunks get fewer copies than usual, because the cluster uses witnesses and a
+ * data node is unreachable. Thread-safe. */
 bool node_is_degraded(struct toystore *node);
 
 #endif

@@ -1,4 +1,4 @@
-/* node_facts: see node_facts.h. */
+/* Gives the file layer access to parts of the node core's state; see node_facts.h. */
 #include "embed/node_facts.h"
 
 #include "core/ask/ask.h"

@@ -8,15 +8,18 @@
 struct toystore;
 
 struct node_facts {
-    char cluster[2 * CLUSTER_ID_SIZE + 1]; /* in hexadecimal; "" until the node has joined */
+    /* The cluster's id in hex; "" until the node has joined. */
+    char cluster[2 * CLUSTER_ID_SIZE + 1];
     bool is_storing;
-    bool has_simple; /* a simple request, such as CoordinateDelete, is in progress */
+    /* True while a path-based RPC request, such as CoordinateDelete, is in progress. */
+    bool has_simple;
 };
 
 struct node_facts node_facts(struct toystore *node);
-/* Returns true if this is the first live storage node, which does the work of the whole cluster. */
+/* Returns true if this is the first live storage node, which runs the cluster-wide background
+ * jobs. */
 bool node_is_first(struct toystore *node);
-/* Returns true if a member that is not known to be dead has the session. */
+/* Returns true if `session` belongs to a cluster member that is not known to be dead. */
 bool node_knows_session(struct toystore *node, const struct session *session);
 /* Sets whether the node refuses the path-based RPC requests, such as CoordinateDelete. */
 void node_refuse_simple(struct toystore *node, bool refuses);

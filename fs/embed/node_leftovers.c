@@ -1,6 +1,6 @@
-/* node_leftovers: see node_leftovers.h. The spool is written before another process's is removed,
- * when the last note has ended, and at the end. In between it may list notes that have ended, which
- * cost their next reader a get. */
+/* Saves and adopts the unfinished cleanups of a process; see node_leftovers.h. The spool is written
+ * before another process's is removed, when the last note has ended, and at the end. In between it
+ * may list notes that have ended, which cost their next reader a get. */
 #include "embed/node_leftovers.h"
 
 #include "fs/core/requests/fs.h"

@@ -1,4 +1,4 @@
-/* node_load: see node_load.h. */
+/* Counts the requests of the servers in a node's process for `toystore top`. */
 #include "embed/node_load.h"
 
 #include "embed/node_thread.h"

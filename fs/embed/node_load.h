@@ -7,9 +7,11 @@
 
 struct toystore;
 
-/* See load_set_server(). */
+/* Declares that this process counts its requests where they enter, so that the embedding API does
+ * not count them again. `mount_point` is copied, and is NULL unless the process is a mount. */
 void node_load_set_server(struct toystore *node, const char *mount_point);
-/* See load_count(). Does nothing if `node` is NULL, because it has been freed. */
+/* Adds a request to the counters of `toystore top`, under its source (`kind`, `name`). Does nothing
+ * if `node` is NULL, because it has been freed. */
 void node_load_count(struct toystore *node, enum load_kind kind, const char *name,
                      struct load_sample sample);
 

@@ -1,4 +1,4 @@
-/* node_offload: see node_offload.h. */
+/* Runs the jobs of the servers in a node's process on the node's worker threads. */
 #include "embed/node_offload.h"
 
 #include "base/bulk.h"

@@ -9,7 +9,8 @@ struct toystore;
 /* Runs `job`, which must not block, on a worker thread. Call it on the node's thread. The job's
  * `done` is called before the node's loop ends, if need be with `cancelled` set. */
 void node_offload(struct toystore *node, struct job *job);
-/* Like node_offload(), for a job that may wait for a descriptor for a few milliseconds. */
+/* Runs `job` on a worker thread like node_offload(), but the job may wait for a file descriptor for
+ * a few milliseconds. */
 void node_offload_io(struct toystore *node, struct job *job);
 /* Like node_offload(), for a job that reads a mount's next FUSE request from the kernel. The job
  * may block for a few milliseconds. */

@@ -18,27 +18,31 @@ struct leftover_sweep;
 struct open_census;
 
 struct toystore {
-    struct toystore *self; /* for the file layer's store_face */
+    /* Points to this struct; the file layer's backend (store_face) keeps its address. */
+    struct toystore *self;
     struct driver *driver;
-    /* Its file system also deletes a file whose last name a client has removed. */
+    /* Retries unfinished cleanups in the background. Its file system also deletes a file whose last
+     * name a client has removed. */
     struct leftover_sweep *sweep;
     struct announcer *announcer;
     struct open_census *census;
-    struct garbage_collector *collector; /* NULL on a client */
+    /* Deletes unused chunks; NULL on a node that stores no data. */
+    struct garbage_collector *collector;
     struct transfer_queues transfers;
-    struct spool spool;                /* see node_leftovers.h */
-    char *data;                        /* the data directory, or NULL */
-    struct hold_watch *hold_watch;     /* NULL on a client */
-    struct toystore_config log_config; /* only log and log_arg are set */
+    struct spool spool; /* local file that saves unfinished cleanups; see node_leftovers.h */
+    char *data;         /* path of the node's data directory, or NULL */
+    /* Watches the file that holds back upgrades; NULL on a node that stores no data. */
+    struct hold_watch *hold_watch;
+    struct toystore_config log_config; /* the logging callback; only `log` and `log_arg` are set */
     pthread_t thread, runner;
     bool threaded;
     unsigned join_timeout_ms;
-    char *secret_file; /* absolute path; NULL: authentication is off */
+    char *secret_file; /* absolute path of the cluster secret; NULL: authentication is off */
     struct text_stamp secret_seen;
-    bool secret_is_polled; /* a timer is set to check the file for changes */
-    unsigned keys_ms;      /* the age of this node's own keys */
+    bool secret_is_polled; /* true if a timer checks the secret file for changes */
+    unsigned keys_ms;      /* time since this node last generated its authentication keys */
 
-    pthread_mutex_t mutex; /* guards what follows */
+    pthread_mutex_t mutex; /* guards all fields below it */
     pthread_cond_t changed;
     bool running, ready, stopped;
     int stop_status;
@@ -50,7 +54,7 @@ struct toystore {
 
 /* Writes one line to the node's log. */
 void node_log(struct toystore *node, int level, const char *line);
-/* Whether the caller runs on the node's thread. */
+/* Returns true if the caller runs on the node's thread. */
 bool node_on_own_thread(struct toystore *node);
 /* Runs `call` on the node's thread and waits for it. While the node is not running, `call` runs on
  * the caller's thread. */

@@ -1,4 +1,4 @@
-/* node_waits: tells a mount which storage nodes its late call may be waiting for. */
+/* Describes the storage nodes that a mount's slow request may be waiting for. */
 #ifndef TOYSTORE_NODE_WAITS_H
 #define TOYSTORE_NODE_WAITS_H
 
@@ -7,7 +7,8 @@
 
 struct toystore;
 
-/* Describes the unresponsive storage nodes, and the last failure in `waited_ms`. Thread-safe. */
+/* Writes to `ret` a text that names the unresponsive storage nodes, and the last failure within the
+ * last `waited_ms`. Thread-safe. */
 void node_describe_waits(struct toystore *node, uint64_t waited_ms, char *ret, size_t size);
 
 #endif

@@ -4,8 +4,10 @@
 
 struct toystore;
 
-/* Starts a timer that advances the trusted clock. Call before the node runs, or on its thread. */
+/* Starts a timer that advances the cluster's trusted clock, by which S3 object locks expire. Call
+ * it before the node runs, or on the node's thread. */
 struct clock_keeper *clock_keeper_start(struct toystore *node);
-void clock_keeper_free(struct clock_keeper *keeper); /* after the node was freed; accepts NULL */
+/* Frees the keeper, which may be NULL. Call it after the node has been freed. */
+void clock_keeper_free(struct clock_keeper *keeper);
 
 #endif
