@@ -170,8 +170,9 @@ static void warn_of_one(struct judgement *judgement, struct judged_member *old, 
 
 /* The absent nodes that nothing shows to be running. */
 struct lost_nodes {
-    struct text_list names;     /* with one entry for each node */
-    struct judged_member *last; /* NULL: gossip does not know it */
+    struct text_list names; /* the name of each absent node; nodes that share a name repeat it */
+    /* The node last added to `names`; NULL if gossip does not know it. */
+    struct judged_member *last;
 };
 
 static void warn_of_lost(struct judgement *judgement, const struct lost_nodes *lost)

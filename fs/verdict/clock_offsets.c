@@ -1,5 +1,5 @@
 /* clock_offsets: compares the wall clock of each node and mount with the cluster's time, which is
- * the median of the storage nodes' clocks (PROTOCOL 12).
+ * the median of the storage nodes' clocks (protocol/snapshots.md#cluster-time).
  *
  * A member reads its clock between the collector's request and the reply, so the time between those
  * bounds the error, and a slow member is not taken for a wrong one. If either runs an older

@@ -1,4 +1,4 @@
-/* estimate: see estimate.h. */
+/* Estimates the progress, rate and remaining time of a rebalance; see estimate.h. */
 #include "verdict/estimate.h"
 
 /* Copying a record, or requesting a chunk, takes about as long as this many bytes of chunk data.
@@ -17,7 +17,8 @@ struct averages {
 /* The records and chunks that one node has yet to receive. */
 struct remainder {
     double records, chunks;
-    double later_records, later_chunks; /* after the changes that wait */
+    /* Further records and chunks to copy after pending layout changes. */
+    double later_records, later_chunks;
     bool mostly_compares;
 };
 

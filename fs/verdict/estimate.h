@@ -14,31 +14,40 @@ enum partition_kind { PARTITIONS_REPLICATED, PARTITIONS_CODED, PARTITION_KINDS }
 
 #define ESTIMATE_UNKNOWN (-1.0)
 
-/* A node's partitions of one kind in the newest layout. */
+/* A node's replicated, or erasure-coded, partitions in the newest ring layout. */
 struct estimate_share {
     double owned, owned_records;
-    double complete, complete_records; /* of those: the node has all their records */
-    double planned; /* that it will own after the changes that wait; 0 if none waits */
+    /* The owned partitions whose records have all arrived, and the number of those records. */
+    double complete, complete_records;
+    /* Partitions that the node will own after pending layout changes; 0 if there are none. */
+    double planned;
 };
 
 struct estimate_node {
     bool is_witness;
-    bool is_working; /* otherwise the little that it lacks is not part of the rebalance */
+    /* True if the node is rebalancing or repairing; otherwise the few chunks that it lacks are not
+     * counted. */
+    bool is_working;
     struct estimate_share shares[PARTITION_KINDS];
     double records, records_to_give;
-    double unheld, recovering; /* partitions */
+    /* Numbers of partitions that the node has yet to catch up on, and is recovering. */
+    double unheld, recovering;
     double chunks, chunk_bytes, chunks_to_fetch;
-    double done_records, done_chunks; /* in this rebalance */
+    double done_records, done_chunks; /* records and chunks received so far in this rebalance */
     struct {
         double records, chunks, partitions, given;
-    } per_s;                      /* recently */
-    double copying_records_per_s; /* while it received any, which may be days ago */
+    } per_s; /* the node's recent transfer rates, per second */
+    /* The node's rate while it last received records, which may be days ago. */
+    double copying_records_per_s;
 };
 
 struct estimate {
-    double done;                     /* from 0 to 1, or ESTIMATE_UNKNOWN if there is no data */
-    double seconds_left;             /* or ESTIMATE_UNKNOWN if some part has no rate */
-    double records_left, bytes_left; /* to copy, by all nodes; the bytes are those of bodies */
+    /* Fraction of the rebalance that is done, 0 to 1; ESTIMATE_UNKNOWN if there is no data. */
+    double done;
+    /* Time left; ESTIMATE_UNKNOWN if a part of the work has no measured rate. */
+    double seconds_left;
+    /* Records, and bytes of chunk data, that all nodes have yet to copy. */
+    double records_left, bytes_left;
     double records_per_s, bytes_per_s;
     double partitions_left, records_to_give;
 };

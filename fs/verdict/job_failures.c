@@ -1,4 +1,4 @@
-/* job_failures: see job_failures.h. */
+/* Decodes and edits the cluster's record of failed backups and mirrors; see job_failures.h. */
 #include "verdict/job_failures.h"
 
 #include "verdict/job_intervals.h"

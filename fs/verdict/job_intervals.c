@@ -1,4 +1,4 @@
-/* job_intervals: see job_intervals.h. */
+/* Decodes and edits the record of how often backups and mirrors should run; see job_intervals.h. */
 #include "verdict/job_intervals.h"
 
 #include "verdict/job_failures.h"

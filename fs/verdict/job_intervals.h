@@ -10,7 +10,8 @@
 #include <jansson.h>
 
 #define KEY_JOB_INTERVALS ".toystore/config/intervals"
-/* The jobs are JOB_BACKUP, the name of a mirror, and this one for all other mirrors. */
+/* The job name that stands for all mirrors without an interval of their own. The other job names
+ * are JOB_BACKUP and the names of single mirrors. */
 #define JOB_MIRRORS "mirrors"
 
 enum {
@@ -26,7 +27,7 @@ json_t *job_intervals_decode(struct slice value);
 /* Returns the expected time between runs of a backup or mirror job, or 0 if no run is expected.
  * `intervals` may be NULL, for the defaults. */
 int64_t job_interval_s(const json_t *intervals, const char *job);
-/* Returns when the job's own interval was set, or 0 if it has none. */
+/* Returns the Unix time at which the job's own interval was set, or 0 if it has none. */
 int64_t job_interval_since_s(const json_t *intervals, const char *job);
 void job_interval_set(json_t *intervals, const char *job, int64_t interval_s, int64_t now_s);
 /* Returns true if `job` names a single mirror, and not JOB_BACKUP or JOB_MIRRORS (all mirrors). */

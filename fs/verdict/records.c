@@ -1,5 +1,6 @@
-/* records: see records.h. The record of losses comes first, because its read fails at once without
- * a quorum. The others are then left unknown, instead of waiting for their deadline. */
+/* Reads the stored records that the health verdict needs; see records.h. The record of losses comes
+ * first, because its read fails at once without a quorum. The others are then left unknown, instead
+ * of waiting for their deadline. */
 #include "verdict/records.h"
 
 #include "fs/core/store/displaced_buckets.h"

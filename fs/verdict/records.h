@@ -1,4 +1,5 @@
-/* records: reads the cluster's records that a verdict needs. */
+/* Reads the stored records that the health verdict needs: losses, snapshots, backups, quotas and so
+ * on. */
 #ifndef TOYSTORE_FS_VERDICT_RECORDS_H
 #define TOYSTORE_FS_VERDICT_RECORDS_H
 
@@ -24,7 +25,8 @@ struct verdict_record {
     struct buf value;
 };
 
-/* A zeroed struct has only unknown records. */
+/* The stored records from which the cluster's health is judged. In a zeroed struct, all are
+ * RECORD_UNKNOWN. */
 struct verdict_records {
     struct verdict_record items[RECORD_COUNT];
     struct store_face face;
@@ -33,9 +35,9 @@ struct verdict_records {
     void *arg;
 };
 
-/* Reads all records from quorums. One that cannot be read becomes unknown; until then it keeps its
- * earlier value. Calls `done` exactly once, unless this returns false: the store accepts no
- * requests. `records` must not move meanwhile. */
+/* Reads the records that the health verdict needs, with quorum gets. One that cannot be read
+ * becomes unknown; until then it keeps its earlier value. Calls `done` exactly once, unless this
+ * returns false because the store accepts no requests. `records` must not move meanwhile. */
 bool verdict_records_read(struct verdict_records *records, struct store_face face,
                           unsigned deadline_ms, void (*done)(void *arg), void *arg);
 void verdict_records_clear(struct verdict_records *records);

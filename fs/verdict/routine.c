@@ -1,11 +1,13 @@
-/* routine: decides whether the cluster's work in progress is routine (PROTOCOL 20), which makes its
- * warnings advisory. That takes evidence from every storage node; an older one has none. */
+/* routine: decides whether the cluster's work in progress is routine
+ * (protocol/health.md#rules-of-the-verdict), which makes its warnings advisory. That takes evidence
+ * from every storage node; an older one has none. */
 #include "verdict/verdict_priv.h"
 
 enum {
-    STUCK_S = 60, /* without progress; hints may wait as long */
+    STUCK_S = 60, /* work is stuck after this long without progress; hints may wait as long */
     FEW_HINTS = 1000,
-    ROUNDING_S = 2 /* of two ages in whole seconds, which were reported at different times */
+    /* Tolerance for comparing two ages in whole seconds, reported at different times. */
+    ROUNDING_S = 2
 };
 
 static bool has_work(const struct status_report *status)

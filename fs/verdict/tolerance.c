@@ -1,5 +1,5 @@
 /* tolerance: the two numbers of a verdict that say how many more storage nodes the cluster can do
- * without, whichever they are (PROTOCOL 20).
+ * without, whichever they are (protocol/health.md#rules-of-the-verdict).
  *
  *   can_stop   reads and writes go on; the summary says that so many nodes "can fail"
  *   can_fail   no data is lost; this key was released with that meaning

@@ -1,4 +1,5 @@
-/* upgrade: see upgrade.h. It also raises the warning that an upgrade is held. */
+/* Derives the state of a protocol upgrade from the members' reports (upgrade.h), and warns if an
+ * upgrade is held. */
 #include "verdict/upgrade.h"
 
 #include "verdict/verdict_priv.h"

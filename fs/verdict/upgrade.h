@@ -5,24 +5,29 @@
 #include "verdict/verdict.h"
 
 enum upgrade_state {
-    UPGRADE_COMPLETE,  /* the newest version is active */
-    UPGRADE_HELD,      /* a storage node has a hold file */
-    UPGRADE_UNKNOWN,   /* no hold is known, but a storage node is silent or too old to report one */
-    UPGRADE_AUTOMATIC, /* no hold: the version is activated once all members support it */
-    UPGRADE_ACTIVATING /* a storage node already rejects the previous release */
+    UPGRADE_COMPLETE, /* the newest protocol version is active */
+    UPGRADE_HELD,     /* a hold file on a storage node keeps the new version from being activated */
+    /* No node is known to hold the upgrade back, but a storage node is silent or too old to report
+     * a hold. */
+    UPGRADE_UNKNOWN,
+    /* No node holds the upgrade back: it activates once all members support it. */
+    UPGRADE_AUTOMATIC,
+    /* Activation has begun: a storage node already rejects the previous release. */
+    UPGRADE_ACTIVATING
 };
 
 struct upgrade {
     enum upgrade_state state;
-    unsigned active;            /* the cluster's protocol version */
-    unsigned newest;            /* the highest that a member or this program supports */
-    unsigned probe_interval_ms; /* the longest of any member */
-    bool has_silent_node;       /* a storage node does not answer, and may be activating */
-    bool has_lagging_member;    /* a member that answers has not learned the active version yet */
+    unsigned active; /* the cluster's protocol version */
+    unsigned newest; /* the highest protocol version that a member or this program supports */
+    unsigned probe_interval_ms; /* the longest failure-detector probe interval of any member */
+    bool has_silent_node;       /* true if a storage node does not answer, and may be activating */
+    /* True if a member that answers has not learned the active version yet. */
+    bool has_lagging_member;
     struct upgrade_member_info_list members;
-    /* The processes that delay the newest version, apart from their holds. */
+    /* The processes that delay the newest protocol version, for a reason other than a hold file. */
     struct upgrade_blocker_info_list waits_for;
-    struct arena arena; /* of both lists */
+    struct arena arena; /* owns `members` and `waits_for` */
 };
 
 /* Derives the upgrade's state from the members' reports. The result does not refer to `cluster`. */

@@ -1,4 +1,4 @@
-/* verdict: the steps of a judgement; see verdict.h. */
+/* Runs the steps that judge the cluster's health, and assembles the result; see verdict.h. */
 #include "verdict/verdict_priv.h"
 
 #include <jansson.h>

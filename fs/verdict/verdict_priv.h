@@ -1,4 +1,4 @@
-/* verdict_priv: the state of one judgement, and its steps. */
+/* Internal state and steps of verdict_make(), which judges the cluster's health. */
 #ifndef TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
 #define TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
 
@@ -8,9 +8,9 @@
 
 enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40, STALL_TEXT_SIZE = 700 };
 
-/* The remedy of a warning that ends without an administrator. */
+/* The advice for a warning that ends without an administrator's action. */
 #define WAIT_ADVICE "this ends by itself (toystore status --wait 3600 waits for that)"
-/* Takes the place of a forced removal of a node that runs. */
+/* The advice that replaces a suggested forced removal, if the node in question is running. */
 #define NETWORK_ADVICE "check the network between the nodes; after a start, this ends by itself"
 
 enum warning_kind {
@@ -20,63 +20,66 @@ enum warning_kind {
 };
 
 enum warning_effect {
-    WARNING_ADVISORY,  /* leaves the cluster healthy */
-    WARNING_PLAIN,     /* lasts until an administrator acts */
-    WARNING_ENDS,      /* may end by itself */
-    WARNING_CONDITION, /* likewise, and is about a member that is away or at work */
-    WARNING_WORK,      /* a condition that becomes advisory if all work is routine */
-    WARNING_HOLDS      /* keeps the others from ending */
+    WARNING_ADVISORY,  /* the cluster still counts as healthy */
+    WARNING_PLAIN,     /* the warning lasts until an administrator acts */
+    WARNING_ENDS,      /* the warning may end by itself */
+    WARNING_CONDITION, /* the warning may end by itself, and is about an absent or busy member */
+    WARNING_WORK, /* a warning about background work; becomes advisory if all work is routine */
+    WARNING_HOLDS /* the problem keeps the other warnings from ending by themselves */
 };
 
 struct judged_member {
-    const struct member_info *entry; /* of the report "members" */
-    struct status_report *status;    /* NULL: the member has not answered */
+    const struct member_info *entry; /* the member's entry in the report "members" */
+    struct status_report *status;    /* the member's status report; NULL if it has not answered */
     const char *id, *name;
     bool is_storing, is_up;
-    bool is_in_ring; /* it is in the newest layout */
-    bool is_placed;  /* it is in a live layout */
+    bool is_in_ring; /* true if the member is in the newest ring layout */
+    bool is_placed;  /* true if the member is in any ring layout that is still in use */
     bool has_warning, has_advisory, has_work_warning;
-    struct optional_i64 clock_offset_ms; /* see judge_clock_offsets() */
-    bool is_marked;                      /* for the next warning_add_for_marked() */
+    struct optional_i64 clock_offset_ms; /* the member's clock minus the cluster's time, if known */
+    bool is_marked; /* true if the next warning_add_for_marked() is to name this member */
 };
 
 struct judgement {
     const struct verdict_evidence *evidence;
     struct verdict *verdict;
-    struct arena *arena; /* lasts as long as the result */
+    struct arena *arena; /* allocates the resulting verdict's data, and lasts as long as it */
     struct verdict_report report;
     struct {
         struct judged_member *items;
         size_t count;
-    } members;                        /* by name, so that every node comes to the same result */
-    const struct status_report *own;  /* of the member that has collected the evidence, or NULL */
-    const struct layout_info *layout; /* the newest; it has no members if none is known */
-    const struct status_report *checked; /* has the latest check of the store, or is NULL */
+    } members; /* sorted by name, so that every node reaches the same verdict */
+    const struct status_report *own; /* status of the member that collected the reports, or NULL */
+    /* The newest ring layout; it has no members if none is known. */
+    const struct layout_info *layout;
+    /* Status of the node with the latest check of the store, or NULL. */
+    const struct status_report *checked;
     int64_t now_s;
     struct warning_info_list warnings, advisories;
-    size_t work_warnings; /* of `warnings` */
+    size_t work_warnings; /* number of entries in `warnings` that are about background work */
     bool ends, holds;
 };
 
-/* Points `member` at each member whose `status` is known. */
+/* Loops over the members that have sent a status report, with `member` pointing at each. */
 #define FOR_ANSWERED(member, judgement)                                                            \
     FOR_ITEMS (member, (judgement)->members)                                                       \
         if ((member)->status != NULL)
 
 /* ---- warnings.c ---- */
 
-/* Adds a warning about `member`, or about the cluster if that is NULL. The format is that of
- * warning_line_format(). A command in it has --node only if it changes the members. */
+/* Adds a health warning about `member`, or about the cluster if that is NULL. `format` is as for
+ * warning_line_format(). A suggested command in it has --node only if it changes the membership. */
 __attribute__((format(printf, 5, 6))) void
 warning_add(struct judgement *judgement, enum warning_kind kind, enum warning_effect effect,
             struct judged_member *member, const char *format, ...);
-/* Adds one warning about all marked members, if there are any, and unmarks them. Its problem is
- * their names, then `verb_one` or `verb_many`, then the problem of `format`. */
+/* Adds one warning about all members with `is_marked` set, if there are any, and clears the marks.
+ * Its text is their names, then `verb_one` or `verb_many`, then `format`. */
 __attribute__((format(printf, 6, 7))) void
 warning_add_for_marked(struct judgement *judgement, enum warning_kind kind,
                        enum warning_effect effect, const char *verb_one, const char *verb_many,
                        const char *format, ...);
-/* Adds a warning of a kind in health.def, about the marked members, and unmarks them. */
+/* Adds a warning that members have reported themselves (`id` is from health.def), about the members
+ * with `is_marked` set, and clears the marks. */
 void warning_add_reported(struct judgement *judgement, const char *id, enum warning_effect effect,
                           const struct warning_line *line);
 /* Makes all warnings advisory, if all are about work in progress and that work is routine. */
@@ -87,38 +90,43 @@ size_t warning_count(const struct judgement *judgement, const char *id);
 void format_names(struct text_list names, char ret[NAMES_SIZE]);
 /* Formats an age as "3 hours ago". */
 void format_age(int64_t age_s, char ret[AGE_TEXT_SIZE]);
-/* Returns a copy for JSON. If `text` is not UTF-8, as a path may be, it has the escapes of C. */
+/* Returns a copy of `text` in `arena` that is valid in JSON: with C escapes if it is not UTF-8, as
+ * a path may not be. */
 const char *string_of_bytes(struct arena *arena, const char *text);
 
 /* ---- members.c ---- */
 
 void members_load(struct judgement *judgement);
 void members_release(struct judgement *judgement);
-/* Return the first such member, or NULL. */
+/* Return the first cluster member with this id or name, or NULL. */
 struct judged_member *member_by_id(const struct judgement *judgement, const char *id);
 struct judged_member *member_by_name(const struct judgement *judgement, const char *name);
-/* Returns true if the member has answered, and its `place` is this word, such as "joining". */
+/* Returns true if the member has answered, and reports `place`, such as "joining", as its state in
+ * the ring. */
 bool member_has_place(const struct judged_member *member, const char *place);
 /* Returns true if `member` is known to have joined the ring after the layout with this number. */
 bool member_joined_after(const struct judgement *judgement, const struct judged_member *member,
                          uint64_t layout);
-/* Returns the word by which a suggested command names the member: its name, or its id if the name
- * also fits another member. The result is one of quote.h. */
+/* Returns how a suggested command names the member: by its name, or by its id if the name also fits
+ * another member. The result is a temporary string (quote.h). */
 const char *member_word(const struct judgement *judgement, const struct judged_member *member);
-/* Returns true if the member is in a live layout, and `word` is its name or id. */
+/* Returns true if the member is in a ring layout that is still in use, and `word` is its name or
+ * id. */
 bool member_is_placed_as(const struct judged_member *member, const char *word);
 bool members_share_address(const struct judged_member *one, const struct judged_member *other);
 /* Adds a name to a list, which stays sorted and without duplicates. */
 void names_insert(struct arena *arena, struct text_list *names, const char *name);
-/* Returns true if the member's report is of a release that lacks some of the evidence. */
+/* Returns true if the member runs a release whose status report lacks fields that the verdict
+ * needs. */
 bool member_is_too_old(const struct judged_member *member);
-/* Returns true if this entry of `protocol_waits_for` names a process of an older release. */
+/* Returns true if `blocker`, a process that delays a protocol upgrade, runs an older release. */
 bool blocker_is_older(const struct blocker_info *blocker);
 /* Returns true if the member is a client that has neither answered, stopped nor restarted. */
 bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member);
 /* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
 void judge_members(struct judgement *judgement);
-void describe_members(struct judgement *judgement); /* sets "members" */
+/* Fills in report.members, the health of each member. */
+void describe_members(struct judgement *judgement);
 
 /* ---- absent.c and refusals.c, the first steps of judge_members() ---- */
 
@@ -128,22 +136,24 @@ struct down_info *describe_outage(const struct judgement *judgement,
                                   const struct judged_member *node);
 /* Warns about members that are refused, refuse the others, or are not ready. */
 void judge_admissions(struct judgement *judgement);
-/* Returns true if the member has not answered, but a process at its address refuses Hellos. */
+/* Returns true if the member has not answered, but a process at its address refuses the handshake
+ * (Hello). */
 bool member_refuses(const struct judgement *judgement, const struct judged_member *member);
 
 /* ---- remedies.c ---- */
 
 /* Returns true if any member reports a health warning of this kind. */
 bool any_member_reports(const struct judgement *judgement, const char *what);
-/* Returns true if members keep each other out after a restore. They then seem dead, but run. */
+/* Returns true if members refuse each other because their histories diverged after a restore. They
+ * then seem dead, but are running. */
 bool histories_differ(const struct judgement *judgement);
-/* Returns the remedy for a record of the cluster that could not be read. */
+/* Returns the advice to print when one of the cluster's stored records could not be read. */
 const char *advise_on_unread_record(const struct judgement *judgement);
-/* Returns true if the node has left the ring, but its disk keeps it from finishing that. What it
- * reports of layouts and of its work is then outdated for good. */
+/* Returns true if the node has left the ring, but a disk problem keeps it from finishing its
+ * decommission. Its reports of layouts and of its work are then outdated for good. */
 bool member_is_stranded(const struct judgement *judgement, const struct judged_member *member);
-/* Returns true if a health warning about `subject`, which may be NULL, no longer applies, or
- * judge_former_nodes() replaces it. */
+/* Returns true if the health warning of kind `what` about `subject`, which may be NULL, no longer
+ * applies, or judge_former_nodes() replaces it. */
 bool trouble_is_superseded(const struct judgement *judgement, const struct judged_member *subject,
                            const char *what);
 /* Warns about the running nodes that have left the ring, and have a full or failing disk. */
@@ -155,9 +165,11 @@ void remedy_make_safe(const struct judgement *judgement, const struct judged_mem
 
 /* ---- routine.c ---- */
 
-/* Returns for how long a rebalance or a fetch has made no progress, or 0 if it is not stuck. */
+/* Returns for how many seconds a rebalance or a fetch of chunks has made no progress, or 0 if it is
+ * not stuck. */
 uint64_t routine_stuck_s(const struct judgement *judgement);
-/* Returns the node that has waited longest for its records or chunks, if that is too long. */
+/* Returns the node that has waited longest to receive records or chunks, if the wait is long enough
+ * to count as stuck; otherwise NULL. */
 const struct judged_member *routine_stuck_receiver(const struct judgement *judgement);
 /* Returns true if the node's hints, if it has any, are few and recent, and their targets run. */
 bool routine_has_only_fresh_hints(const struct judgement *judgement,
@@ -172,66 +184,82 @@ bool routine_has_planned_work(const struct judgement *judgement);
 
 /* ---- witness.c ---- */
 
-/* The members of the newest layout by role. Those that are up have given a report. */
+/* The members of the newest ring layout, counted by role. A member is up if it has sent a
+ * report. */
 struct ring_roles {
     size_t data, data_up;
-    size_t witnesses, witnesses_up; /* that own partitions */
+    size_t witnesses, witnesses_up; /* witness nodes that own partitions, and how many are up */
     size_t standby;
-    size_t data_copies; /* of a large file */
+    size_t data_copies; /* number of copies of a large file, which only data nodes store */
 };
 
 struct ring_roles ring_roles_of(const struct judgement *judgement);
 bool member_is_witness(const struct judged_member *member);
-/* Formats the roles as "2 of 2 data nodes and a witness". The layout has some witness. */
+/* Formats the roles as "2 of 2 data nodes and a witness". The layout must have a witness. */
 void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE]);
 /* Warns while new data has one copy, and about witnesses that should not be on standby. */
 void judge_witnesses(struct judgement *judgement);
 
 /* ---- tolerance.c ---- */
 
-/* Of a replicated partition in a layout without witnesses. */
+/* The quorum sizes of a replicated partition in a ring layout without witnesses. */
 struct layout_quorums {
     size_t replicas;
-    size_t put;     /* acknowledge a put */
-    size_t service; /* are needed for both reads and writes */
+    size_t put;     /* replicas that must acknowledge a put */
+    size_t service; /* replicas that must be up to serve both reads and writes */
 };
 
 struct layout_quorums layout_quorums_of(const struct layout_info *layout);
-/* Returns the verdict's "tolerance". Call this after all warnings have been added. */
+/* Returns how many more storage nodes can stop or fail, the verdict's field "tolerance". Call this
+ * after all warnings have been added. */
 struct tolerance_info describe_tolerance(const struct judgement *judgement);
 
 /* ---- the other steps ---- */
 
-void judge_troubles(struct judgement *judgement); /* nodes.c: the members' own warnings */
-void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-up, hints */
-/* summary.c: a survey that is worse than the layout promises, and that no warning explains */
+/* Adds the health warnings that the members report about themselves (nodes.c). */
+void judge_troubles(struct judgement *judgement);
+/* Warns about unfinished rebalancing, catch-up and hinted handoff (nodes.c). */
+void judge_work(struct judgement *judgement);
+/* Warns if the measured fault tolerance is below that of the ring layout, and no other warning
+ * explains why (summary.c). */
 void judge_tolerance(struct judgement *judgement);
 void judge_upgrade_hold(struct judgement *judgement);
 void judge_clock(struct judgement *judgement);
-void judge_clock_offsets(struct judgement *judgement); /* also sets each `clock_offset_ms` */
+/* Warns about members with wrong clocks, and sets each member's `clock_offset_ms`. */
+void judge_clock_offsets(struct judgement *judgement);
 void judge_quotas(struct judgement *judgement);
 void judge_buckets(struct judgement *judgement);
-void judge_trash(struct judgement *judgement); /* also sets "trash" */
-/* summary.c: the survey of the fault tolerance; all its fields are unknown if there is none */
+/* Warns about removed trees whose deletion is stuck, and fills in report.trash. */
+void judge_trash(struct judgement *judgement);
+/* Returns the nodes' survey of how many failures the data survives. All its fields are unknown if
+ * there is none (summary.c). */
 const struct survey_info *judgement_survey(const struct judgement *judgement);
-/* summary.c: true if the survey has found that all data survives the loss of any one node */
+/* Returns true if the fault-tolerance survey has found that all data survives the loss of any one
+ * node (summary.c). */
 bool survey_proves_second_copy(const struct judgement *judgement);
-/* nodes.c: the remedy of a warning about the work of the node with this report, or of any for NULL
- */
+/* Returns the advice for a warning about unfinished background work: of the node with this
+ * `status`, or of any node if that is NULL (nodes.c). */
 const char *advise_on_work(const struct judgement *judgement, const struct status_report *status);
-/* nodes.c: a warning so far about a device that can hold up the work of any node, or NULL */
+/* Returns a warning added so far about a full, absent or failing disk, which can hold up the work
+ * of any node; or NULL (nodes.c). */
 const struct warning_info *work_obstacle(const struct judgement *judgement);
-/* nodes.c: 0 for a release without pack files, whose chunks arrive with their records */
+/* Returns the number of chunks that the node has yet to fetch: 0 for a release without pack files,
+ * whose chunks arrive with their records (nodes.c). */
 unsigned long long node_chunks_to_fetch(const struct status_report *status);
-/* nodes.c: true if the report shows data that moves, and does not wait for a node that is down */
+/* Returns true if the node is rebalancing data, and not just waiting for a node that is down
+ * (nodes.c). */
 bool node_moves_data(const struct status_report *status);
-/* Returns the number of its partitions in the newest layout on which the node has not caught up. */
+/* Returns on how many of its partitions in the newest layout the node has not caught up. */
 uint64_t node_partitions_awaited(const struct status_report *status);
-/* stall.c: true, with a sentence that has the measured cause, if routine_stuck_s() is not 0 */
+/* If a rebalance or fetch is stuck (routine_stuck_s()), writes a sentence with the measured cause
+ * to `ret`, and returns true (stall.c). */
 bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE]);
-void judge_rebalance(struct judgement *judgement); /* sets "rebalance" while one is running */
+/* Fills in report.rebalance with the progress of a running rebalance, if any. */
+void judge_rebalance(struct judgement *judgement);
 void judge_secrets(struct judgement *judgement);
-void judge_jobs(struct judgement *judgement);    /* also sets "backup", "mirrors" and "snapshots" */
-void write_summary(struct judgement *judgement); /* sets all fields that sum up the others */
+/* Warns about backups and mirrors, and fills in report.backup, .mirrors and .snapshots. */
+void judge_jobs(struct judgement *judgement);
+/* Fills in the report's overall fields, such as the node counts and the summary line. */
+void write_summary(struct judgement *judgement);
 
 #endif

@@ -1,6 +1,6 @@
-/* witness: the part of a verdict that is about witnesses (PROTOCOL 25). With one, writes go on
- * while a data node is down, and get one copy. These warnings last until that data has two again.
- */
+/* witness: the part of a verdict that is about witnesses (protocol/witnesses.md#standing-in). With
+ * one, writes go on while a data node is down, and get one copy. These warnings last until that
+ * data has two again. */
 #include "verdict/verdict_priv.h"
 
 #include <stdio.h>
@@ -86,9 +86,9 @@ static void judge_down_nodes(struct judgement *judgement, const struct ring_role
 /* What a running data node lacks, from the weakest evidence to the strongest. */
 enum shortfall {
     SHORTFALL_NONE,
-    SHORTFALL_POSSIBLE, /* it has yet to compare or confirm what it has */
-    SHORTFALL_FETCHING, /* it has yet to fetch chunks */
-    SHORTFALL_DISK      /* it cannot have its copies until a disk is repaired */
+    SHORTFALL_POSSIBLE, /* the data node has yet to compare or confirm its copies */
+    SHORTFALL_FETCHING, /* the data node has yet to fetch chunks */
+    SHORTFALL_DISK      /* the data node cannot get its copies until a disk is repaired */
 };
 
 static enum shortfall shortfall_of(const struct judgement *judgement,
