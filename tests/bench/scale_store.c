@@ -54,10 +54,10 @@ static bool make_index_row(const struct scale_store *store, bool is_second, stru
 {
     const struct reg *reg = &row->source.record.reg;
     struct slice key = buf_slice(&row->source.key);
-    struct grave grave = grave_of(key, &reg->ballot, &row->source.record);
+    struct grave tombstone = grave_of(key, &reg->ballot, &row->source.record);
     struct hash128 token = key_token(key);
-    if (!is_second && grave.kind != GRAVE_NONE)
-        grave_row(partition_of(&token, PARTITIONS), key, &grave, &row->name, &row->value);
+    if (!is_second && tombstone.kind != GRAVE_NONE)
+        grave_row(partition_of(&token, PARTITIONS), key, &tombstone, &row->name, &row->value);
     if (is_second && reg->past_count > 0)
         retained_note_encode(key,
                              &(struct retained_note){

@@ -1,5 +1,6 @@
-/* An explicit-state model of recovery after lost state (PROTOCOL 7), explored exhaustively. It has
- * one key on three replicas, and takes its decisions from rules/recovery.c.
+/* An explicit-state model of recovery after lost state (protocol/recovery.md#ways-to-recover),
+ * explored exhaustively. It has one key on three replicas, and takes its decisions from
+ * rules/recovery.c.
  *
  * Two puts, of which either may be durable, run Paxos rounds whose accepts arrive at any time.
  * Replicas lose power, or are set back to their first state and learn of that. Any replica may be

@@ -1,5 +1,5 @@
-/* The log of administrative changes (PROTOCOL 21): each change is listed once and in order,
- * whatever fails meanwhile. */
+/* The log of administrative changes (protocol/admin-log.md#rules): each change is listed once and
+ * in order, whatever fails meanwhile. */
 #include "rule.h"
 
 #include "core/admin_log/admin_log_priv.h"

@@ -1,4 +1,5 @@
-/* Chunks as heads and bodies (PROTOCOL 8): filling in, handing over and converting. */
+/* Chunks as heads and bodies (protocol/chunks.md#heads-and-bodies): filling in, handing over and
+ * converting. */
 #include "rule.h"
 #include "snapshots/take.h"
 #include "core/repair/convert.h"

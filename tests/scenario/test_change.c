@@ -1,4 +1,5 @@
-/* Members that leave, are removed, or weigh something else (PROTOCOL 7 choose, Gone). */
+/* Members that leave, are removed, or weigh something else
+ * (protocol/rebalancing.md#choosing-a-layout, protocol/fault-tolerance.md#permanent-removal). */
 #include <stdio.h>
 
 #include "keys.h"

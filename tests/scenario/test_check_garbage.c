@@ -1,6 +1,6 @@
-/* A check calls no chunk leaked that is still on its way to deletion (PROTOCOL 19 and 28). The
- * nodes of these stories have no garbage collector, so a garbage list stays until a story ends it.
- */
+/* A check calls no chunk leaked that is still on its way to deletion
+ * (protocol/checks.md#suspects-and-findings, protocol/open-files.md#garbage). The nodes of these
+ * stories have no garbage collector, so a garbage list stays until a story ends it. */
 #include "cluster.h"
 
 #include "core/check/check.h"

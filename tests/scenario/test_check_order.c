@@ -1,5 +1,6 @@
-/* A check merges the ordered scans of the nodes (PROTOCOL 19). A key that comes too late would
- * count as absent, so the check must fail instead. The linker wraps the encoder of scanned keys. */
+/* A check merges the ordered scans of the nodes (protocol/checks.md#passes). A key that comes too
+ * late would count as absent, so the check must fail instead. The linker wraps the encoder of
+ * scanned keys. */
 #include "mounted.h"
 
 #include "core/check/check.h"

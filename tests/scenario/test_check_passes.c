@@ -1,5 +1,5 @@
 /* A pass of a check is no snapshot: it reads the names before the file records. A concurrent change
- * must not become a finding (PROTOCOL 19). */
+ * must not become a finding (protocol/checks.md#suspects-and-findings). */
 #include "mounted.h"
 #include "rule.h"
 

@@ -1,4 +1,5 @@
-/* Compressed, erasure-coded and cloned chunks (PROTOCOL 8). */
+/* Compressed, erasure-coded and cloned chunks (protocol/chunks.md#compression,
+ * protocol/erasure-coding.md#shards, protocol/chunks.md#clones). */
 #include "../sim/body_model.h"
 #include "core/view/view.h"
 #include "rule.h"

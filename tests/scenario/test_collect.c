@@ -1,4 +1,4 @@
-/* Collection of tombstones, as PROTOCOL 8 tells it. */
+/* Collection of tombstones, as protocol/tombstones.md#steps tells it. */
 #include <stdio.h>
 
 #include "rule.h"

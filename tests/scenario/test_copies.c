@@ -1,4 +1,5 @@
-/* Another number of copies than the cluster was founded with (PROTOCOL 7 choose). */
+/* Another number of copies than the cluster was founded with
+ * (protocol/rebalancing.md#changing-the-replication-factor). */
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "keys.h"

@@ -1,5 +1,5 @@
 /* A layout changes while a key has accepts that no quorum had: which of them wins is decided before
- * the new owners hold it, and stays so (PROTOCOL 7 hold). */
+ * the new owners hold it, and stays so (protocol/rebalancing.md#catching-up). */
 #include <stdio.h>
 
 #include "rule.h"

@@ -1,4 +1,5 @@
-/* A mount is told what others change in the directories that it follows (PROTOCOL 13). */
+/* A mount is told what others change in the directories that it follows
+ * (protocol/change-notification.md#subscriptions). */
 #include "cluster.h"
 
 #include <stdio.h>

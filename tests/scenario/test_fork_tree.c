@@ -1,5 +1,6 @@
-/* What a merge of two histories does to directories, renamed files and large files (PROTOCOL 7,
- * "Forks"). The nodes have the roles that rebalance/test_fork.c describes. */
+/* What a merge of two histories does to directories, renamed files and large files
+ * (protocol/forks.md#merge-tasks). The nodes have the roles that rebalance/test_fork.c
+ * describes. */
 #include "mounted.h"
 #include "warning.h"
 

@@ -1,4 +1,4 @@
-/* Gets, as PROTOCOL 5 tells them. */
+/* Gets, as protocol/get.md#quorum-get tells them. */
 #include "cluster.h"
 #include "core/lease/grant.h"
 

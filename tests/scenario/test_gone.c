@@ -1,5 +1,5 @@
 /* A layout is finished when enough of its owners hold what they own: not by what one has held that
- * is gone for ever (PROTOCOL 7). */
+ * is gone for ever (protocol/rebalancing.md#finishing-and-cleaning-up). */
 #include "rule.h"
 #include "keys.h"
 

@@ -1,5 +1,6 @@
-/* A collection that an owner has not heard of yet (PROTOCOL 8): the era in which a partition was
- * collected is part of the view, so it hears of it before anything else. */
+/* A collection that an owner has not heard of yet (protocol/tombstones.md#covered-sloppy-puts): the
+ * era in which a partition was collected is part of the view, so it hears of it before anything
+ * else. */
 #include "rule.h"
 
 #define KEY "k"

@@ -1,6 +1,6 @@
-/* Coded chunks with too few shards (PROTOCOL 8, "Incomplete chunks"). Each story returns whether a
- * decommission has kept the shard of a chunk that may be needed, and then checks that it ends once
- * the chunk is not. */
+/* Coded chunks with too few shards (protocol/orphaned-chunks.md#incomplete-chunks). Each story
+ * returns whether a decommission has kept the shard of a chunk that may be needed, and then checks
+ * that it ends once the chunk is not. */
 #include "rule.h"
 
 #include "../file_bytes.h"

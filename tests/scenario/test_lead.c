@@ -1,4 +1,4 @@
-/* Leading partitions, as PROTOCOL 4 tells it. */
+/* Leading partitions, as protocol/exclusive-put.md#becoming-the-leader tells it. */
 #include "cluster.h"
 
 static unsigned first_owner(struct core *core, uint32_t partition, unsigned nodes)

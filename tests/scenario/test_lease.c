@@ -1,6 +1,6 @@
 /* What a member answers from memory is never older than what was acknowledged, or shown to anybody,
- * before it was asked (PROTOCOL 10). Each story is about one rule; a core that leaves it out
- * answers something old. */
+ * before it was asked (protocol/leases.md#guarantee). Each story is about one rule; a core that
+ * leaves it out answers something old. */
 #include <stdio.h>
 
 #include "rule.h"
@@ -209,9 +209,9 @@ static bool who_knows_an_empty_directory_is_told_of_names(void)
     ask_for_names(); /* all owners have granted something */
     assert_int_equal(cluster_put(at.reader, "room/gone", "1"), TOYSTORE_OK);
     assert_int_equal(count_names(at.reader, "room"), 1);
-    struct toystore_request bury = {
+    struct toystore_request deletion = {
         .type = TOYSTORE_PUT, .key = bytes_text("room/gone"), .change = TOYSTORE_DELETE};
-    assert_int_equal(cluster_call(at.reader, &bury)->status, TOYSTORE_OK);
+    assert_int_equal(cluster_call(at.reader, &deletion)->status, TOYSTORE_OK);
     cluster_sent(METHOD_LEASE_LIST);
     assert_int_equal(count_names(at.reader, "room"), 0);
     assert_int_equal(cluster_sent(METHOD_LEASE_LIST), 0);

@@ -1,5 +1,5 @@
-/* The counters of toystore top (PROTOCOL 22): they cost no message and no timer, and are bounded.
- */
+/* The counters of toystore top (protocol/health.md#load-counters): they cost no message and no
+ * timer, and are bounded. */
 #include "cluster.h"
 
 #include "core/state/load.h"

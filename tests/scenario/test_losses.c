@@ -1,5 +1,5 @@
-/* Losses of acknowledged data (PROTOCOL 18): which findings are recorded, and that the record gets
- * them whatever fails meanwhile. */
+/* Losses of acknowledged data (protocol/losses.md#recording-a-loss): which findings are recorded,
+ * and that the record gets them whatever fails meanwhile. */
 #include "mounted.h"
 
 #include "../file_bytes.h"

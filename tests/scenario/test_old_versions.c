@@ -1,5 +1,5 @@
-/* The past: what was replaced or deleted is to be seen at each moment that is kept, and goes with
- * the last one (PROTOCOL 12). */
+/* Old versions: a replaced or deleted value can be read in each snapshot that is kept, and is freed
+ * with the last one (protocol/snapshots.md#mutable-keys). */
 #include <stdio.h>
 
 #include "cluster.h"
@@ -48,7 +48,7 @@ static void keep_but(uint64_t minute_us, const struct op_id *forgotten)
     cluster_run_ms(31000); /* all have read it */
 }
 
-static void keep_past(uint64_t minute_us)
+static void keep_snapshots(uint64_t minute_us)
 {
     keep_but(minute_us, NULL);
 }
@@ -57,7 +57,7 @@ static int begin(void **state)
 {
     (void)state;
     cluster_start(3);
-    keep_past(MINUTE_US);
+    keep_snapshots(MINUTE_US);
     pass_minute();
     return 0;
 }
@@ -131,14 +131,14 @@ static void a_large_value_is_kept_in_a_copy(void **state)
 }
 
 /* Nobody noted then since when it stands. */
-static void what_is_older_than_the_past_is_kept(void **state)
+static void data_older_than_the_snapshots_is_kept(void **state)
 {
     (void)state;
     static char large[20000];
     memset(large, 'a', sizeof large - 1);
     cluster_start(3);
     cluster_put(0, "k", large);
-    keep_past(MINUTE_US);
+    keep_snapshots(MINUTE_US);
     uint64_t then_us = pass_minute();
     cluster_put(0, "k", "now");
     assert_true(shows(get_at(1, "k", then_us), large));
@@ -307,7 +307,7 @@ static void kept_then_gone(void **state)
 {
     (void)state;
     cluster_start(3);
-    keep_past(SHORT_MINUTE_US);
+    keep_snapshots(SHORT_MINUTE_US);
     chunk(TOYSTORE_STORE, false);
     cluster_put(0, "k", "one");
     pass_minute_of(SHORT_MINUTE_US);
@@ -348,7 +348,7 @@ static void a_week_leaves_what_its_moments_name(void **state)
     unsigned kept = 0;
     (void)state;
     cluster_start(3);
-    keep_past(SHORT_MINUTE_US);
+    keep_snapshots(SHORT_MINUTE_US);
     for (unsigned hour = 0; hour <= HOURS; hour++) {
         char value[400];
         snprintf(value, sizeof value, "%0*u", hour % 2 ? 20 : 390, hour);
@@ -375,7 +375,7 @@ static void a_week_leaves_what_its_moments_name(void **state)
 }
 
 /* By itself the youngest moment stays for 120 seconds, with such minutes. */
-static void a_full_disk_lets_go_of_the_past(void **state)
+static void a_full_disk_expires_snapshots(void **state)
 {
     (void)state;
     chunk(TOYSTORE_STORE, false);
@@ -406,7 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(each_moment_shows_what_stood_then, begin, end),
         cmocka_unit_test_setup_teardown(a_large_value_is_kept_in_a_copy, begin, end),
-        cmocka_unit_test_teardown(what_is_older_than_the_past_is_kept, end),
+        cmocka_unit_test_teardown(data_older_than_the_snapshots_is_kept, end),
         cmocka_unit_test_setup_teardown(a_directory_has_the_names_of_then, begin, end),
         cmocka_unit_test_setup_teardown(later_names_do_not_make_a_listing_time_out, begin, end),
         cmocka_unit_test_setup_teardown(a_deleted_chunk_stays_as_long_as_a_moment_needs_it, begin,
@@ -415,7 +415,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_forgotten_value_leaves_its_register, begin, end),
         cmocka_unit_test_teardown(kept_then_gone, end),
         cmocka_unit_test_teardown(a_week_leaves_what_its_moments_name, end),
-        cmocka_unit_test_setup_teardown(a_full_disk_lets_go_of_the_past, begin, end),
+        cmocka_unit_test_setup_teardown(a_full_disk_expires_snapshots, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
-/* What a repair frees and what it keeps (PROTOCOL 8, "Orphaned chunks"). Each story returns whether
- * a chunk that is still needed has survived, and then checks that it goes once it is not. */
+/* What a repair frees and what it keeps (protocol/orphaned-chunks.md#the-sweep-of-a-repair). Each
+ * story returns whether a chunk that is still needed has survived, and then checks that it goes
+ * once it is not. */
 #include "rule.h"
 
 #include "../file_bytes.h"

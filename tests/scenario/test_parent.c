@@ -1,5 +1,6 @@
-/* The check of the parent after a create (PROTOCOL 11): what each of its four callers does when
- * another client changes the directory between the put of the entry and the check.
+/* The check of the parent after a create (protocol/directory-rename.md#removed-parents): what each
+ * of its four callers does when another client changes the directory between the put of the entry
+ * and the check.
  *
  * The creator puts /top/d/f. It is paused as soon as a replica has the entry, the test changes d,
  * and the creator continues. The table lists where f ends up. */

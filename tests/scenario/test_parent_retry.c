@@ -1,5 +1,6 @@
-/* A mount whose check of the parent fails after a create repeats it (PROTOCOL 11). Another client
- * has removed /top/d without seeing the new name f, and dies before it lists d again. */
+/* A mount whose check of the parent fails after a create repeats it
+ * (protocol/directory-rename.md#removed-parents). Another client has removed /top/d without seeing
+ * the new name f, and dies before it lists d again. */
 #include "mounted.h"
 
 #define SIBLINGS_MAX FS_SIBLINGS_MAX /* the core has a constant of that name */

@@ -1,4 +1,4 @@
-/* Puts, as PROTOCOL 4 tells them. */
+/* Puts, as protocol/exclusive-put.md#conditions-and-changes tells them. */
 #include "cluster.h"
 
 static void a_led_put_takes_one_round(void **state)

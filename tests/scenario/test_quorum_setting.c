@@ -1,5 +1,6 @@
 /* `toystore config quorum`: every member follows the cluster's setting, also without a quorum
- * (PROTOCOL 6). Five storage nodes, of which three are the replicas of the key "k". */
+ * (protocol/sloppy-quorum.md#strict-quorums). Five storage nodes, of which three are the replicas
+ * of the key "k". */
 #include "cluster.h"
 
 #include "core/members/quorum_setting.h"

@@ -1,5 +1,5 @@
-/* Renames that race with another mount lose no file and bring back no name (PROTOCOL 11, and
- * fs/README.md for open files). */
+/* Renames that race with another mount lose no file and bring back no name
+ * (protocol/directory-rename.md#rules, and fs/README.md for open files). */
 #include "mounted.h"
 #include "rule.h"
 

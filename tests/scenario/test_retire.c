@@ -1,5 +1,5 @@
 /* Sessions of clients that have ended are retired, and what comes late in their name is refused
- * (PROTOCOL 8 Retiring). Sixty probe intervals are 6 s here. */
+ * (protocol/sessions.md#retiring-a-session). Sixty probe intervals are 6 s here. */
 #include "rule.h"
 
 #include "keys.h"

@@ -1,5 +1,5 @@
 /* A caller repeats an if-absent put whose outcome was unknown, and meanwhile sloppy puts have come
- * to cover its op. A cover does not prove that the put won (PROTOCOL 4, "Retries"). */
+ * to cover its op. A cover does not prove that the put won (protocol/exclusive-put.md#retries). */
 #include "rule.h"
 
 enum { NODES = 5, REPLICAS = 3, DEADLINE_MS = 1000, DETECT_MS = 3000, HEAL_MS = 8000 };

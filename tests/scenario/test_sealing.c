@@ -1,6 +1,6 @@
 /* A listed snapshot never changes, whatever happens to nodes and clocks; instant snapshots; holds
- * (PROTOCOL 12). The clusters start as in production: the founder turns history on, and minutes
- * have 60 seconds. */
+ * (protocol/snapshot-sealing.md#sealing). The clusters start as in production: the founder turns
+ * history on, and minutes have 60 seconds. */
 #include <stdio.h>
 
 #include "rule.h"

@@ -1,4 +1,5 @@
-/* Both sides of a split go on, and heal into siblings (PROTOCOL 6). Five nodes, three owners. */
+/* Both sides of a split go on, and heal into siblings (protocol/sloppy-quorum.md#sloppy-puts). Five
+ * nodes, three owners. */
 #include <stdio.h>
 
 #include "rule.h"

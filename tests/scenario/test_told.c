@@ -1,5 +1,6 @@
-/* Owners tell who asks for a put what they have accepted, and he counts (PROTOCOL 4). Each story is
- * about one rule; an asker that leaves it out takes for done what is not. */
+/* Owners tell who asks for a put what they have accepted, and he counts
+ * (protocol/exclusive-put.md#a-put-by-the-leader). Each story is about one rule; an asker that
+ * leaves it out takes for done what is not. */
 #include "rule.h"
 
 #include <stdio.h>

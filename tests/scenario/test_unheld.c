@@ -1,5 +1,5 @@
-/* A collection waits until all owners hold the partition and show the same (PROTOCOL 8): else who
- * has missed a delete brings back what it deleted. */
+/* A collection waits until all owners hold the partition and show the same
+ * (protocol/tombstones.md#steps): else who has missed a delete brings back what it deleted. */
 #include "rule.h"
 
 #define KEY "k"

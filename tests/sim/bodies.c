@@ -1,6 +1,6 @@
 /* bodies: a node's body store in simulated time, and the invariants of heads and bodies
- * (PROTOCOL 8). Requests take effect in the order of the node's other disk actions, and are
- * answered after a delay of their own. */
+ * (protocol/chunks.md#heads-and-bodies). Requests take effect in the order of the node's other disk
+ * actions, and are answered after a delay of their own. */
 #include "core/members/protocol.h"
 #include "core/repair/convert.h"
 #include "core/view/view.h"
@@ -98,7 +98,8 @@ static void check_drop(struct sim *sim, const struct sim_node *node, struct slic
 {
     node_id owners[REPLICAS_MAX];
     bool was_head = chunk_body_size(record_in(disk_get(&node->disk, TOYSTORE_RECORDS, key))) > 0;
-    /* In an emptied store, a chunk that nobody can complete is abandoned (PROTOCOL 8). */
+    /* In an emptied store, a chunk that nobody can complete is abandoned
+     * (protocol/orphaned-chunks.md#incomplete-chunks). */
     if (sim->is_emptied || !was_head || !body_model_has(&node->bodies, &node->disk, key) ||
         view_newest(node->core) == NULL)
         return;

@@ -402,7 +402,7 @@ static const char *not_given_up(struct sim *sim, const struct sim_node *node)
 }
 
 /* Returns the number of the node's hints that a corrupt only copy refuses. They stay until a put
- * or delete has replaced it (PROTOCOL 7). */
+ * or delete has replaced it (protocol/recovery.md#corrupt-keys). */
 static uint64_t count_refused_hints(const struct sim *sim, const struct sim_node *node)
 {
     const struct disk_space *hints = &node->disk.spaces[TOYSTORE_HINTS];

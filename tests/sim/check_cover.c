@@ -1,7 +1,8 @@
-/* check_cover: covers take over what they cover (PROTOCOL 2): whoever replaces a sloppy put
- * replaces what that one has replaced. Else a copy of the first of three that turns up late, when
- * the second is nowhere any more, would stand beside the third. Looked at when a record is written:
- * clients would see it only after three sloppy puts in a row, each without a majority. */
+/* check_cover: covers take over what they cover (protocol/records.md#fields): whoever replaces a
+ * sloppy put replaces what that one has replaced. Else a copy of the first of three that turns up
+ * late, when the second is nowhere any more, would stand beside the third. Looked at when a record
+ * is written: clients would see it only after three sloppy puts in a row, each without a
+ * majority. */
 #include <stdlib.h>
 
 #include "core/view/view.h"

@@ -1,4 +1,5 @@
-/* check_lead: some seconds after the last fault each partition has one leader (PROTOCOL 4). */
+/* check_lead: some seconds after the last fault each partition has one leader
+ * (protocol/exclusive-put.md#becoming-the-leader). */
 #include <stdio.h>
 
 #include "core/coord/lead.h"

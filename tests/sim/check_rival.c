@@ -1,6 +1,7 @@
 /* check_rival: what a client was told of is chosen: no owner has a register with a higher ballot
- * that does not come after it, whether or not it is up (PROTOCOL 4 and 7). Such a rival shows to
- * clients only when its owner is back and the two meet, which a plan may never bring about. */
+ * that does not come after it, whether or not it is up (protocol/exclusive-put.md#a-full-round,
+ * protocol/rebalancing.md#catching-up). Such a rival shows to clients only when its owner is back
+ * and the two meet, which a plan may never bring about. */
 #include <stdio.h>
 
 #include "core/view/view.h"

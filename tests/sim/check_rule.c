@@ -1,4 +1,5 @@
-/* check_rule: what a replica may do to its copy of a key (PROTOCOL 3 and 8), looked at where it is
+/* check_rule: what a replica may do to its copy of a key
+ * (protocol/replica-operations.md#operations, protocol/tombstones.md#steps), looked at where it is
  * written, since what comes of it would show to clients only by a rare meeting of two ballots:
  *   - a register below what was promised is taken only when it is known to be chosen;
  *   - a key's own promise of the era in which its partition is collected stays;

@@ -1,6 +1,6 @@
-/* conflicts: the workload for late batches (PROTOCOL 17). In each round a mount with -o delegate
- * makes a tree, is cut off, and goes on changing the tree. A visitor then changes the same names,
- * or removes or renames their directories, and the holder comes back.
+/* conflicts: the workload for late batches (protocol/delegations.md#late-batches). In each round a
+ * mount with -o delegate makes a tree, is cut off, and goes on changing the tree. A visitor then
+ * changes the same names, or removes or renames their directories, and the holder comes back.
  *
  * Both append numbered lines to files. When all is quiet, every acknowledged line that the visitor
  * has not read and then deleted is in a reachable file. The visitor's lines, and those of a

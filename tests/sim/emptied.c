@@ -211,7 +211,9 @@ static const char *is_repairing(struct sim *sim)
 void emptied_check(struct sim *sim)
 {
     if (find_chunk(sim) == NULL || references_miss_a_node(sim, serving_node(sim)))
-        return; /* a node that was never removed blocks the sweep (PROTOCOL 8) */
+        /* A node that was never removed blocks the sweep
+         * (protocol/orphaned-chunks.md#chunks-that-stay). */
+        return;
     trace_say(sim, NULL, "the store is emptied");
     sim->is_emptied = true;
     if (sim->movers != NULL)

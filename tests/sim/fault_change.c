@@ -1,6 +1,6 @@
 /* fault_change: members come, leave, are removed, weigh something else, stand in another zone, and
  * other numbers of copies are wanted: what makes the layouts of a cluster follow one another
- * (PROTOCOL 7). */
+ * (protocol/rebalancing.md#layout-changes). */
 #include <stdio.h>
 
 #include "core/move/move.h"

@@ -46,7 +46,8 @@ void fault_lose_hour(struct sim *sim)
     end(sim, node);
     trace_say(sim, node, "an older copy takes the place of its directory");
     rot_lose_hour(node);
-    /* A founder's copy may know no other member, and then needs a seed (PROTOCOL 7). */
+    /* A founder's copy may know no other member, and then needs a seed
+     * (protocol/rollbacks.md#missing-layouts). */
     if (node->config.seed_count == 0)
         node_seed_with_all(sim, node);
 }

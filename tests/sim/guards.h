@@ -1,5 +1,6 @@
 /* guards: checks that no command or layout makes data unreadable, and that the fault tolerance
- * which nodes report is true (PROTOCOL 7, "Fault tolerance"). The checks look at the disks. */
+ * which nodes report is true (protocol/fault-tolerance.md#surveys). The checks look at the
+ * disks. */
 #ifndef TOYSTORE_SIM_GUARDS_H
 #define TOYSTORE_SIM_GUARDS_H
 

@@ -1,5 +1,6 @@
 /* movers: mounts rename directories, let them change places, remove them, and make files in them,
- * while nodes, the mounts in them and the network fail (PROTOCOL 11). When all is quiet:
+ * while nodes, the mounts in them and the network fail (protocol/directory-rename.md#steps). When
+ * all is quiet:
  *   - whatever was made, and acknowledged, is there: none of it stands below a directory that is
  * gone, or below itself, where nobody can reach it;
  *   - nothing is at two places;
@@ -481,8 +482,8 @@ static void check_notes(struct sim *sim)
             sim_fail(sim, "note%u was made, and cannot be reached", i);
 }
 
-/* PROTOCOL 14: what members count for others is what a walk finds, wherever directories have gone.
- */
+/* protocol/directory-usage.md#concurrent-renames: what members count for others is what a walk
+ * finds, wherever directories have gone. */
 static void summed(void *arg, const struct toystore_result *result)
 {
     struct mover_look *look = arg;

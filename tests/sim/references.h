@@ -1,4 +1,5 @@
-/* references: runs the cluster's own checker (PROTOCOL 19), which must find nothing lost. */
+/* references: runs the cluster's own checker (protocol/checks.md#invariants), which must find
+ * nothing lost. */
 #ifndef TOYSTORE_SIM_REFERENCES_H
 #define TOYSTORE_SIM_REFERENCES_H
 

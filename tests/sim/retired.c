@@ -1,5 +1,5 @@
 /* retired: clients that sleep until their sessions are retired and then wake up, with what they had
- * on its way; and what must hold then (PROTOCOL 8 Retiring):
+ * on its way; and what must hold then (protocol/sessions.md#fencing):
  *   - who says that a retirement is in force is right: F owners of every partition have noted it;
  *   - who has noted it accepts nothing new in its name: no leader's accept, no sloppy copy. What it
  *     judged before it had may still be on its way to a slow disk; operations on that key wait;

@@ -141,7 +141,7 @@ static bool request_words(struct scene *scene, const struct frame *frame, char *
     }
 }
 
-/* PROTOCOL's words for OK. */
+/* The protocol's words for OK. */
 static const char *answer_word(unsigned method, enum toystore_status status)
 {
     if (status != TOYSTORE_OK)

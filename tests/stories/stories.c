@@ -1,7 +1,8 @@
 /* The stories: one a rule of the protocol that a reader should see happen. */
 #include "stories/stories.h"
 
-/* PROTOCOL 4: the leader of the partition needs one round; whoever else is asked forwards. */
+/* protocol/exclusive-put.md#a-put-by-the-leader: the leader of the partition needs one round;
+ * whoever else is asked forwards. */
 static void put_led(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -10,7 +11,8 @@ static void put_led(struct scene *scene)
     scene_get(scene, B, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 4 judge: of two that must be first one is, and the other is told what stands there. */
+/* protocol/exclusive-put.md#conditions-and-changes: of two that must be first one is, and the other
+ * is told what stands there. */
 static void if_absent_has_one_winner(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -20,7 +22,8 @@ static void if_absent_has_one_winner(struct scene *scene)
     scene_get(scene, A, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 6: with one owner of three away every acknowledgement is strict; a hint waits for it. */
+/* protocol/sloppy-quorum.md#hints: with one owner of three away every acknowledgement is strict; a
+ * hint waits for it. */
 static void one_of_three_is_away(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -34,8 +37,9 @@ static void one_of_three_is_away(struct scene *scene)
     scene_get(scene, C, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 6 and 8: a delete is a put of a tombstone: the owner that was away is told, and what it
- * still has does not bring the key back. The tombstone goes when all have it, and not before. */
+/* protocol/sloppy-quorum.md#hints, protocol/tombstones.md#the-tombstone-index: a delete is a put of
+ * a tombstone: the owner that was away is told, and what it still has does not bring the key back.
+ * The tombstone goes when all have it, and not before. */
 static void a_delete_with_one_replica_away(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -54,7 +58,8 @@ static void a_delete_with_one_replica_away(struct scene *scene)
     scene_get(scene, C, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 4: the leader is gone: the next owner puts by two rounds, then leads itself. */
+/* protocol/exclusive-put.md#a-full-round: the leader is gone: the next owner puts by two rounds,
+ * then leads itself. */
 static void the_leader_is_away(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -68,7 +73,8 @@ static void the_leader_is_away(struct scene *scene)
     scene_get(scene, A, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 5 and 6: two of three are away: nothing is pretended, and nothing is lost. */
+/* protocol/get.md#quorum-get, protocol/sloppy-quorum.md#strict-quorums: two of three are away:
+ * nothing is pretended, and nothing is lost. */
 static void two_of_three_are_away(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -87,8 +93,8 @@ static void two_of_three_are_away(struct scene *scene)
     scene_get(scene, C, SCENE_STRICT);
 }
 
-/* PROTOCOL 6: five members, a majority of the owners away: the put goes sloppy, with hints at the
- * fallbacks, and finds its owners when they return. */
+/* protocol/sloppy-quorum.md#sloppy-puts: five members, a majority of the owners away: the put goes
+ * sloppy, with hints at the fallbacks, and finds its owners when they return. */
 static void a_sloppy_put_finds_its_owners(struct scene *scene)
 {
     scene_begin(scene, 5, 3, "k");
@@ -106,8 +112,9 @@ static void a_sloppy_put_finds_its_owners(struct scene *scene)
     scene_get(scene, C, SCENE_STRICT);
 }
 
-/* PROTOCOL 2 and 6: a split has an owner on either side, both sides go on, and neither put has seen
- * the other: afterwards everybody shows both, until a put names them. */
+/* protocol/records.md#visibility, protocol/sloppy-quorum.md#sloppy-puts: a split has an owner on
+ * either side, both sides go on, and neither put has seen the other: afterwards everybody shows
+ * both, until a put names them. */
 static void both_sides_of_a_split_put(struct scene *scene)
 {
     scene_begin(scene, 5, 3, "k");
@@ -127,10 +134,11 @@ static void both_sides_of_a_split_put(struct scene *scene)
     scene_get(scene, E, SCENE_STRICT);
 }
 
-/* PROTOCOL 7: D comes, C need not own "k" any more, and a client goes on putting. With two layouts
- * live nobody leads the partition: a put takes two rounds and a quorum of the owners of each (who
- * has run them leads that one key). The owners of the new layout, A and B too, take what there is
- * from those of the old one; once they hold it the new one is alone, and C gives up. */
+/* protocol/rebalancing.md#catching-up: D comes, C need not own "k" any more, and a client goes on
+ * putting. With two layouts live nobody leads the partition: a put takes two rounds and a quorum of
+ * the owners of each (who has run them leads that one key). The owners of the new layout, A and B
+ * too, take what there is from those of the old one; once they hold it the new one is alone, and C
+ * gives up. */
 static void a_join_under_load(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -146,7 +154,8 @@ static void a_join_under_load(struct scene *scene)
     scene_get(scene, D, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 7 Forgetting, for one key: a damaged copy is unknown, and is taken from the others. */
+/* protocol/recovery.md#corrupt-keys, for one key: a damaged copy is unknown, and is taken from the
+ * others. */
 static void a_damaged_copy_is_taken_from_others(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");
@@ -170,8 +179,8 @@ static void a_damaged_copy_on_a_full_disk(struct scene *scene)
     scene_get(scene, B, SCENE_ALWAYS);
 }
 
-/* PROTOCOL 7 Forgetting: a machine that lost power may have forgotten what it promised: it is mute
- * until the others have noted a new epoch and it has taken from them. */
+/* protocol/recovery.md#lost-state: a machine that lost power may have forgotten what it promised:
+ * it is mute until the others have noted a new epoch and it has taken from them. */
 static void a_machine_lost_power(struct scene *scene)
 {
     scene_begin(scene, 3, 3, "k");

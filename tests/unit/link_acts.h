@@ -74,8 +74,8 @@ static inline void act_take(struct act *act, const struct links_record *record)
     act->seen.attributes = record->attributes;
 }
 
-static inline void act_bury(struct act *act, struct slice key, const struct toystore_op *op,
-                            toystore_done_fn *done)
+static inline void act_delete(struct act *act, struct slice key, const struct toystore_op *op,
+                              toystore_done_fn *done)
 {
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(key),
@@ -103,10 +103,10 @@ static inline void act_undo(void *arg, int error, const struct links_record *rec
     if (error < 0)
         act_end(act, error);
     else
-        act_bury(act, act->to, &act->reference, act_undone);
+        act_delete(act, act->to, &act->reference, act_undone);
 }
 
-static inline void act_buried(void *arg, const struct toystore_result *result)
+static inline void act_deleted(void *arg, const struct toystore_result *result)
 {
     struct act *act = arg;
     if (result->status == TOYSTORE_CONFLICT && act->kind == ACT_RENAME) {
@@ -127,7 +127,7 @@ static inline void act_stands(void *arg, int error, const struct links_record *r
     else if (error < 0 || act->kind == ACT_LINK)
         act_end(act, error);
     else
-        act_bury(act, act->from, &act->seen.op, act_buried);
+        act_delete(act, act->from, &act->seen.op, act_deleted);
 }
 
 static inline void act_referred(void *arg, const struct toystore_result *result)
@@ -167,7 +167,7 @@ static inline void act_unsure(void *arg, int error, const struct links_record *r
     if (error < 0)
         act_end(act, error);
     else
-        act_bury(act, act->from, &act->seen.op, act_buried);
+        act_delete(act, act->from, &act->seen.op, act_deleted);
 }
 
 static inline void act_seen(void *arg, int error, const struct seen *seen)

@@ -1,6 +1,7 @@
-/* A store for tests of the file layer: keys with one version each, conditions as PROTOCOL has
- * them, answers and timers only when the test pumps, time that only the test moves. Several file
- * systems may stand on one double, as mounts of one cluster do. */
+/* A store for tests of the file layer: keys with one version each, conditions as
+ * protocol/exclusive-put.md#conditions-and-changes has them, answers and timers only when the test
+ * pumps, time that only the test moves. Several file systems may stand on one double, as mounts of
+ * one cluster do. */
 #ifndef TOYSTORE_TEST_STORE_DOUBLE_H
 #define TOYSTORE_TEST_STORE_DOUBLE_H
 

@@ -1,5 +1,5 @@
 /* Hints: kept until the owner has acknowledged what it missed, delivered a few at a time, and never
- * dropped before (PROTOCOL 6). */
+ * dropped before (protocol/sloppy-quorum.md#hints). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

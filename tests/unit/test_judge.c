@@ -1,4 +1,4 @@
-/* judge: what a put does to a key's record (PROTOCOL 4). */
+/* judge: what a put does to a key's record (protocol/exclusive-put.md#conditions-and-changes). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
-/* PROTOCOL 3, row by row: what prepare, accept, store and settled do to a key's entry. */
+/* protocol/replica-operations.md#operations, row by row: what prepare, accept, store and settled do
+ * to a key's entry. */
 #include "core/replica/replica_priv.h"
 #include "rules/version.h"
 

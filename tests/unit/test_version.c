@@ -1,4 +1,5 @@
-/* version: the laws of merge on random histories, and what PROTOCOL 2 promises of visibility. */
+/* version: the laws of merge on random histories, and what protocol/records.md#visibility promises
+ * of visibility. */
 #include "rules/version.h"
 
 #include <setjmp.h>

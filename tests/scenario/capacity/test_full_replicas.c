@@ -1,4 +1,5 @@
-/* Puts that a coordinator accepts and full replicas refuse (PROTOCOL 4, "Full replicas"). */
+/* Puts that a coordinator accepts and full replicas refuse
+ * (protocol/exclusive-put.md#full-replicas). */
 #include "../rule.h"
 #include "../snapshots/take.h"
 

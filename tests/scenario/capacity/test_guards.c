@@ -1,4 +1,4 @@
-/* No change of members or copies makes data unreadable (PROTOCOL 7). */
+/* No change of members or copies makes data unreadable (protocol/fault-tolerance.md#rules). */
 #include "../warning.h"
 #include "chunk_load.h"
 

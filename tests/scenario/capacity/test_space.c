@@ -1,5 +1,6 @@
 /* The evidence that early expiry and the history limit need, the pause of a refetch, and disks that
- * come back with older contents (PROTOCOL 8 and 12). Each story returns whether its rule held. */
+ * come back with older contents (protocol/snapshot-expiry.md#early-expiry,
+ * protocol/chunks.md#bodies-after-a-rollback). Each story returns whether its rule held. */
 #include "../rule.h"
 #include "../snapshots/take.h"
 #include "chunk_load.h"

@@ -1,4 +1,5 @@
-/* A result may rest only on a chosen register (PROTOCOL 3 to 5). In each story a minority has
+/* A result may rest only on a chosen register
+ * (protocol/replica-operations.md#chosen-and-settled-registers). In each story a minority has
  * accepted a put, a client gets a result that depends on this put, and then the minority dies. */
 #include "key.h"
 

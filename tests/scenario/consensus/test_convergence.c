@@ -1,4 +1,5 @@
-/* Hinted handoff and anti-entropy make the replicas equal without any get (PROTOCOL 3 and 6). */
+/* Hinted handoff and anti-entropy make the replicas equal without any get
+ * (protocol/sloppy-quorum.md#hints, protocol/anti-entropy.md#comparing-roots). */
 #include "key.h"
 
 /* Only the fallback nodes have the put. The replicas return, and lose all hints for `lost_ms`.

@@ -1,4 +1,4 @@
-/* Which versions of a key are visible after sloppy puts (PROTOCOL 2). */
+/* Which versions of a key are visible after sloppy puts (protocol/records.md#visibility). */
 #include "core/coord/coord_own.h"
 #include "key.h"
 

@@ -1,5 +1,6 @@
 /* A register forgets the ops of its chain after a collection, and those of all but the last
- * RECENT_MAX sessions. An op that it may have forgotten is never applied (PROTOCOL 4). */
+ * RECENT_MAX sessions. An op that it may have forgotten is never applied
+ * (protocol/exclusive-put.md#retries). */
 #include "key.h"
 
 static void delete_key(unsigned node)

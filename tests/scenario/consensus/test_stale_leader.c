@@ -1,5 +1,6 @@
-/* A leader evaluates a put against its own copy alone (PROTOCOL 4). In these stories that copy has
- * missed an acknowledged put, which an if-match put of the older version must not overwrite. */
+/* A leader evaluates a put against its own copy alone
+ * (protocol/exclusive-put.md#a-put-by-the-leader). In these stories that copy has missed an
+ * acknowledged put, which an if-match put of the older version must not overwrite. */
 #include "key.h"
 
 static bool rejects_put_over(unsigned node, struct toystore_op replaced)

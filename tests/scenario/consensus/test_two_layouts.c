@@ -1,5 +1,6 @@
-/* A key moves to a node that joins (PROTOCOL 1, 5 and 7). With N = 1, the old and the new layout
- * have no replica of the key in common, so no quorum of one intersects a quorum of the other. */
+/* A key moves to a node that joins (protocol/terms.md#eras-views-and-ballots,
+ * protocol/rebalancing.md#catching-up). With N = 1, the old and the new layout have no replica of
+ * the key in common, so no quorum of one intersects a quorum of the other. */
 #include <stdio.h>
 
 #include "key.h"

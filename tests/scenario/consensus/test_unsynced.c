@@ -1,5 +1,5 @@
 /* Commits that are not fsynced: a power cut takes them, and a failed sync leaves them in the store
- * (PROTOCOL 3 and 7). */
+ * (protocol/replica-operations.md#durability-of-promises, protocol/recovery.md#lost-state). */
 #include "key.h"
 #include "rules/key.h"
 

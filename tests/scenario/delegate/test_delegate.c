@@ -1,4 +1,5 @@
-/* Delegations (PROTOCOL 17): how many round trips a new tree costs, and what a visitor sees.
+/* Delegations (protocol/delegations.md#guarantees): how many round trips a new tree costs, and what
+ * a visitor sees.
  *
  * Three nodes, a mount with -o delegate, and a default mount. */
 #include "../mounted.h"

@@ -1,5 +1,6 @@
-/* A mount stalls between the record of a new file and its name (PROTOCOL 17 and 19). A check gives
- * it time to return. If the file is deleted meanwhile, the mount reports that. */
+/* A mount stalls between the record of a new file and its name
+ * (protocol/delegations.md#late-batches, protocol/checks.md#repairs). A check gives it time to
+ * return. If the file is deleted meanwhile, the mount reports that. */
 #include "../mounted.h"
 
 #include "core/check/check.h"

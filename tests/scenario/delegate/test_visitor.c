@@ -1,6 +1,7 @@
 /* A visitor and the holder of a delegation see each other's closed files, although the holder is
- * slow or replicas restart (PROTOCOL 17). The holder works in /tree. Two replicas have granted its
- * lease; the leader of the top record has not, because the holder was cut off from it. */
+ * slow or replicas restart (protocol/delegations.md#rules). The holder works in /tree. Two replicas
+ * have granted its lease; the leader of the top record has not, because the holder was cut off from
+ * it. */
 #include "../mounted.h"
 #include "../rule.h"
 

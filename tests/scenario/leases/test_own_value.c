@@ -1,5 +1,5 @@
 /* A node reads a file that it has put from its cache, under the lease on the directory, and never
- * gets an outdated value that way (PROTOCOL 10). */
+ * gets an outdated value that way (protocol/leases.md#directory-leases). */
 #include <stdio.h>
 #include <stdlib.h>
 

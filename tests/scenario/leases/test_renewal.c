@@ -1,5 +1,5 @@
 /* The lease on a large directory is renewed without a new listing, and only while no change can
- * have gone unnoticed (PROTOCOL 10). */
+ * have gone unnoticed (protocol/leases.md#renewal). */
 #include <stdio.h>
 
 #include "../cluster.h"

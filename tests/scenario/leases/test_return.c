@@ -1,5 +1,5 @@
 /* A session that has returned its leases delays no change, and a late ReturnLeases leaves alone the
- * leases that a later session of the member has taken (PROTOCOL 10). */
+ * leases that a later session of the member has taken (protocol/leases.md#limits-of-leases). */
 #include "../cluster.h"
 
 #include "core/lease/key_cache.h"

@@ -1,5 +1,5 @@
 /* The holder of a directory lease gets a recall for each name that changes, also while the recall
- * for an earlier name is on its way (PROTOCOL 10). */
+ * for an earlier name is on its way (protocol/leases.md#directory-leases). */
 #include "../rule.h"
 
 #include <stdio.h>

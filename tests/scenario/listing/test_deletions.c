@@ -1,4 +1,4 @@
-/* Listings of a directory with many deleted names (PROTOCOL 5, "Listings"). */
+/* Listings of a directory with many deleted names (protocol/listings.md#omitted-tombstones). */
 #include "names.h"
 
 #include "core/coord/coord.h"

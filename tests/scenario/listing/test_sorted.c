@@ -1,4 +1,5 @@
-/* Listings in name order, and the job that builds their index (PROTOCOL 5, "Listings"). */
+/* Listings in name order, and the job that builds their index
+ * (protocol/listings.md#building-the-index). */
 #include "names.h"
 
 #include "core/replica/listing_index.h"

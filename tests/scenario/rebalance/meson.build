@@ -1,4 +1,5 @@
-# The rules of catch-ups, recoveries and collections (PROTOCOL 7 and 8).
+# The rules of catch-ups, recoveries and collections (protocol/rebalancing.md#catching-up, protocol/recovery.md#rules,
+# protocol/tombstones.md#steps).
 foreach name : ['abandoned', 'catch_up', 'fork', 'former_replica', 'initial_copy', 'memory',
                 'pacing', 'raised_epoch', 'restored', 'resume', 'slow_reads', 'sync_repair']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,

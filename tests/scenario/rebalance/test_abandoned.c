@@ -1,5 +1,5 @@
 /* A machine that a restore has left over changes nothing, and members that merely lack later
- * layouts still follow them (PROTOCOL 7, "Abandoned histories"). */
+ * layouts still follow them (protocol/abandoned-histories.md#following-a-peer). */
 #include "../keys.h"
 #include "../rule.h"
 #include "../warning.h"

@@ -1,4 +1,4 @@
-/* A rebalance loses no put that was acknowledged or read (PROTOCOL 7, "Catching up").
+/* A rebalance loses no put that was acknowledged or read (protocol/rebalancing.md#catching-up).
  *
  * In each story the key has the replicas A, B and C. C is decommissioned, and D replaces it. */
 #include "steps.h"

@@ -1,5 +1,5 @@
 /* A replica that serves before it learns of its rollback forks the history of its partitions, and
- * the writes of both histories survive (PROTOCOL 7, "Forks").
+ * the writes of both histories survive (protocol/forks.md#merging-registers).
  *
  * ROLLED and KNOWING make the first history while IGNORANT is down. ROLLED is then restored, and
  * makes the second with IGNORANT while KNOWING is down. */

@@ -1,4 +1,4 @@
-/* A register is taken only from a replica (PROTOCOL 3, "store()"). */
+/* A register is taken only from a replica (protocol/replica-operations.md#store). */
 #include "steps.h"
 
 static void allow_sources_among(unsigned x, unsigned y, unsigned z)

@@ -1,5 +1,5 @@
-/* A new replica takes its partitions in large batches (PROTOCOL 7, "The initial copy"), and behind
- * the clients (PROTOCOL 6, "Pacing"). */
+/* A new replica takes its partitions in large batches (protocol/rebalancing.md#the-initial-copy),
+ * and behind the clients (protocol/pacing.md#the-pacer). */
 #include "steps.h"
 
 #include "core/move/move.h"

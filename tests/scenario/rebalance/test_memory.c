@@ -1,5 +1,5 @@
 /* A node that is restored together with its machine's memory is noticed, even after its counters
- * have passed those that a peer remembers (PROTOCOL 7, "Restored and cloned data directories").
+ * have passed those that a peer remembers (protocol/rollbacks.md#restored-memory).
  *
  * To the process, such a restore is a long pause. The stories differ in what KNOWING has heard of
  * it meanwhile. */

@@ -1,6 +1,6 @@
-/* Local background jobs take their turns from the pacer (PROTOCOL 6, "Pacing"). Each story holds
- * the pacer, sees the job stand still, and sees it end afterwards. unit/test_pace.c has the shares.
- */
+/* Local background jobs take their turns from the pacer (protocol/pacing.md#the-pacer). Each story
+ * holds the pacer, sees the job stand still, and sees it end afterwards. unit/test_pace.c has the
+ * shares. */
 #include "../../sim/body_model.h"
 #include "../snapshots/take.h"
 

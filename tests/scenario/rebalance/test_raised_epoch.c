@@ -1,4 +1,5 @@
-/* Recoveries and collections raise the epoch of a partition (PROTOCOL 7 and 8). */
+/* Recoveries and collections raise the epoch of a partition
+ * (protocol/rebalancing.md#raising-the-epoch). */
 #include "steps.h"
 
 /* With one copy, the old replica recovers from a power cut while it hands the key over. The new

@@ -1,4 +1,4 @@
-/* What a rollback of most nodes must not hide from readers (PROTOCOL 7 and 12). */
+/* What a rollback of most nodes must not hide from readers (protocol/rollbacks.md#rules). */
 #include "../keys.h"
 #include "../rule.h"
 #include "../snapshots/take.h"

@@ -1,5 +1,5 @@
 /* Two of three nodes serve again after a crash of one, by themselves if no write can be lost, and
- * otherwise at the risk of unsynced writes only (PROTOCOL 7, "Recovery after lost state"). */
+ * otherwise at the risk of unsynced writes only (protocol/recovery.md#ways-to-recover). */
 #include "../keys.h"
 #include "../rule.h"
 #include "../warning.h"

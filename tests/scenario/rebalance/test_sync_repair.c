@@ -1,5 +1,5 @@
-/* No request waits for background work (PROTOCOL 4, "Durable puts"). In these stories no catch-up,
- * anti-entropy or filler ever advances, as if they took days. */
+/* No request waits for background work (protocol/exclusive-put.md#durable-puts). In these stories
+ * no catch-up, anti-entropy or filler ever advances, as if they took days. */
 #include "../mounted.h"
 #include "../rule.h"
 #include "../../sim/body_model.h"

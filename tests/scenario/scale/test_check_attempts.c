@@ -1,5 +1,6 @@
 /* An automatic check that kills its node is repeated at growing intervals, whichever node is first
- * then, and the cluster still gets its check (PROTOCOL 19). The clocks jump to let time pass. */
+ * then, and the cluster still gets its check (protocol/checks.md#back-off). The clocks jump to let
+ * time pass. */
 #include "../cluster.h"
 
 #include "core/check/check.h"

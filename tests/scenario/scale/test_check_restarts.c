@@ -1,6 +1,6 @@
-/* A check continues from its checkpoint, and finds what an uninterrupted one finds (PROTOCOL 19,
- * "Checkpoints"). Small buffers stand for a large store. The linker wraps scan_item_encode(), which
- * counts the keys that the nodes scan. */
+/* A check continues from its checkpoint, and finds what an uninterrupted one finds
+ * (protocol/checks.md#checkpoints). Small buffers stand for a large store. The linker wraps
+ * scan_item_encode(), which counts the keys that the nodes scan. */
 #include "../../sim/scratch_model.h"
 #include "pieces.h"
 

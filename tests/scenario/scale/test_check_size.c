@@ -1,5 +1,6 @@
-/* A check takes the same memory at any size, and a long one outlasts a failure (PROTOCOL 19). Small
- * buffers stand for a large store. The linker wraps base_realloc(), which samples the heap. */
+/* A check takes the same memory at any size, and a long one outlasts a failure
+ * (protocol/checks.md#memory, protocol/checks.md#deadlines). Small buffers stand for a large store.
+ * The linker wraps base_realloc(), which samples the heap. */
 #include "../../sim/scratch_model.h"
 #include "../cluster.h"
 #include "heap.h"

@@ -1,5 +1,6 @@
-/* A session that has left nothing causes no sweep, and every other one does (PROTOCOL 8, "Clean
- * ends"). system/files/clean_unmount.sh has the file layer's part. */
+/* A session that has left nothing causes no sweep, and every other one does
+ * (protocol/orphaned-chunks.md#clean-ends). system/files/clean_unmount.sh has the file layer's
+ * part. */
 #include "../rule.h"
 #include "pieces.h"
 

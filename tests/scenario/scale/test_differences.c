@@ -1,5 +1,6 @@
 /* A node that has missed a few writes catches up at a cost that does not grow with the store
- * (PROTOCOL 6, "Comparing trees"). One partition stands for each of a much larger node's. */
+ * (protocol/anti-entropy.md#comparing-trees). One partition stands for each of a much larger
+ * node's. */
 #include "rows.h"
 
 #include "core/replica/tree.h"

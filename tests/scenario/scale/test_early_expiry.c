@@ -1,5 +1,5 @@
 /* A node that is short of space measures only the snapshots that it then expires, however much the
- * others keep (PROTOCOL 12, "Early expiry"). */
+ * others keep (protocol/snapshot-expiry.md#early-expiry). */
 #include "../capacity/chunk_load.h"
 #include "../snapshots/take.h"
 

@@ -1,5 +1,5 @@
 /* The scrub of records and the sweep have no fixed rate, wait for clients, and repeat little work
- * (PROTOCOL 6, "Pacing", and 8, "Orphaned chunks"). */
+ * (protocol/pacing.md#requested-scrubs, protocol/orphaned-chunks.md#the-sweep-of-a-repair). */
 #include "pieces.h"
 
 #include "core/repair/entropy_priv.h"

@@ -1,5 +1,5 @@
-/* A repair keeps its work when its node restarts, or when a new command takes over (PROTOCOL 19,
- * "Checkpoints"). */
+/* A repair keeps its work when its node restarts, or when a new command takes over
+ * (protocol/checks.md#continuing-a-repair). */
 #include "pieces.h"
 
 #include "core/repair/entropy_priv.h"

@@ -1,6 +1,6 @@
-/* The list of retired sessions stays bounded, and a forgotten session stays fenced (PROTOCOL 8,
- * "Retired ranges"). The clocks jump to let days pass. The linker wraps core_start(), to date each
- * session as the driver does. */
+/* The list of retired sessions stays bounded, and a forgotten session stays fenced
+ * (protocol/sessions.md#retired-ranges). The clocks jump to let days pass. The linker wraps
+ * core_start(), to date each session as the driver does. */
 #include "pieces.h"
 
 #include "core/members/protocol.h"

@@ -1,5 +1,5 @@
 /* A start after a clean stop reads no index. After a crash, the node serves while it recounts them,
- * and uses no hash tree that may be stale (PROTOCOL 6, "Starting"). */
+ * and uses no hash tree that may be stale (protocol/anti-entropy.md#starting). */
 #include "../rule.h"
 #include "../snapshots/take.h"
 #include "rows.h"
@@ -90,10 +90,10 @@ static struct counts counts_now(void)
     struct core *core = cluster_core(0);
     struct counts counts = {.retained_bytes = retained_bytes(core)};
     for (uint32_t i = 0; i < PARTITIONS; i++) {
-        struct grave_counts graves = grave_counts(core, i);
+        struct grave_counts tombstones = grave_counts(core, i);
         counts.roots[i] = tree_root(core, i);
         counts.keys += tree_key_count(core, i);
-        counts.tombstones += graves.old + graves.fresh;
+        counts.tombstones += tombstones.old + tombstones.fresh;
     }
     return counts;
 }

@@ -1,6 +1,7 @@
 /* A usage count takes the same memory at any size, and outlasts failures and any deadline. A quota
- * is counted as often as its cost and its distance to the limit call for (PROTOCOL 14 and 15).
- * Small buffers and slow scans stand for a large store. */
+ * is counted as often as its cost and its distance to the limit call for
+ * (protocol/directory-usage.md#memory, protocol/quotas.md#recounts). Small buffers and slow scans
+ * stand for a large store. */
 #include "../../sim/scratch_model.h"
 #include "heap.h"
 #include "rows.h"

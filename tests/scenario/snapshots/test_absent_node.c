@@ -1,5 +1,5 @@
-/* Named and held snapshots while a storage node or a mount does not answer (PROTOCOL 12, "Absent
- * nodes" and "Deferred changes"). */
+/* Named and held snapshots while a storage node or a mount does not answer
+ * (protocol/snapshot-sealing.md#absent-nodes, protocol/snapshot-sealing.md#deferred-changes). */
 #include "story.h"
 #include "take.h"
 

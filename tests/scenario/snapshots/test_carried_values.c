@@ -1,5 +1,6 @@
 /* A register keeps the old values of a small file itself, so a change waits for no sync. Snapshots
- * still survive power cuts, and a read receives only the value that it needs (PROTOCOL 12). */
+ * still survive power cuts, and a read receives only the value that it needs
+ * (protocol/snapshots.md#large-old-values, protocol/snapshots.md#reduced-registers). */
 #include <stdio.h>
 
 #include "story.h"

@@ -1,6 +1,6 @@
 /* A snapshot is listed only when its contents are as durable as after fsync, and missing nodes or
- * lost data do not stop it (PROTOCOL 12, "Durability"). The bodies of a scenario are never synced
- * unasked. */
+ * lost data do not stop it (protocol/snapshot-durability.md#the-barrier). The bodies of a scenario
+ * are never synced unasked. */
 #include "../../sim/body_model.h"
 #include "../rule.h"
 

@@ -1,5 +1,5 @@
-/* A chunk that an open file has kept is deleted with the stamp of its file's deletion (PROTOCOL
- * 28). Exactly the snapshots that show the file retain it. */
+/* A chunk that an open file has kept is deleted with the stamp of its file's deletion
+ * (protocol/open-files.md#rules). Exactly the snapshots that show the file retain it. */
 #include "../mounted.h"
 #include "take.h"
 

@@ -1,5 +1,6 @@
 /* A put that is in flight when a snapshot is sealed is either in it or not, for good, whichever
- * replicas answer later (PROTOCOL 12). A, B and C are the replicas of "k" by rank; A leads. */
+ * replicas answer later (protocol/snapshot-sealing.md#late-puts). A, B and C are the replicas of
+ * "k" by rank; A leads. */
 #include "story.h"
 #include "take.h"
 

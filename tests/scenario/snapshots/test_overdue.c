@@ -1,5 +1,5 @@
 /* Snapshots go on beside a full disk and a stopped node. When they do stop, every storage node
- * warns, and otherwise none does (PROTOCOL 12). */
+ * warns, and otherwise none does (protocol/snapshot-durability.md#keys-that-cannot-be-repaired). */
 #include "../../sim/body_model.h"
 #include "../capacity/chunk_load.h"
 #include "../warning.h"

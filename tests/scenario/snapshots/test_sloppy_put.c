@@ -1,5 +1,6 @@
 /* A sloppy put enters snapshots when it has reached its replicas, and never changes a listed one
- * (PROTOCOL 12). A, B and C are the replicas of "k" by rank, and D is the fourth node. */
+ * (protocol/snapshot-sealing.md#sloppy-puts). A, B and C are the replicas of "k" by rank, and D is
+ * the fourth node. */
 #include "story.h"
 #include "take.h"
 

@@ -1,5 +1,5 @@
 /* A flush that takes over 2 s makes the nodes verify their journals. That work ends when the
- * flushes have passed the barrier (PROTOCOL 12, "Durability"). */
+ * flushes have passed the barrier (protocol/snapshot-durability.md#the-barrier). */
 #include "take.h"
 
 #include <stdio.h>

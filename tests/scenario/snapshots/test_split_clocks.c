@@ -1,6 +1,7 @@
-/* If half of the storage nodes have wrong clocks, there is no median (PROTOCOL 12). All members
- * must still use one time: a node that is ahead of the keeper would seal a minute every second, and
- * these snapshots would displace the older ones. */
+/* If half of the storage nodes have wrong clocks, there is no median
+ * (protocol/snapshots.md#cluster-time). All members must still use one time: a node that is ahead
+ * of the keeper would seal a minute every second, and these snapshots would displace the older
+ * ones. */
 #include "take.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* A put whose first coordinator stalls is sent to a second one. If the partition's era has advanced
  * meanwhile, the second one refuses the op as too old. The put must succeed all the same, and must
- * never be applied twice (PROTOCOL 4). */
+ * never be applied twice (protocol/exclusive-put.md#retries). */
 #include "../rule.h"
 
 #include "core/view/view.h"

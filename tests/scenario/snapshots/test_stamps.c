@@ -1,5 +1,5 @@
 /* The stamps of versions agree with the times of snapshots, whatever the wall clocks and the
- * network do (PROTOCOL 12). A, B and C are the replicas of "k" by rank; A leads.
+ * network do (protocol/snapshots.md#stamps). A, B and C are the replicas of "k" by rank; A leads.
  *
  * From protocol version 6 the audit fences every node too, and an audited replica refuses an old
  * stamp. Only under protocol 5 do the clock and the fence alone protect a snapshot. */

@@ -1,5 +1,6 @@
 /* Snapshots keep their schedule during a rebalance or a recovery that never ends, and stay durable
- * (PROTOCOL 12). The stories hold back the catch-up of records, the fetching of bodies, or both. */
+ * (protocol/snapshot-durability.md#during-a-rebalance). The stories hold back the catch-up of
+ * records, the fetching of bodies, or both. */
 #include "../../sim/body_model.h"
 #include "../warning.h"
 #include "story.h"

@@ -1,5 +1,5 @@
-/* Anti-entropy (PROTOCOL 6) sends a few requests per tick, however many partitions change, and
- * still finds a difference within two ticks. */
+/* Anti-entropy (protocol/anti-entropy.md#comparing-roots) sends a few requests per tick, however
+ * many partitions change, and still finds a difference within two ticks. */
 #include "../rule.h"
 
 #include "core/repair/entropy_priv.h"

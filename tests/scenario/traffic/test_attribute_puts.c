@@ -1,5 +1,5 @@
 /* A chmod of an inline file sends only attributes, conditional on the version from the directory's
- * listing (PROTOCOL 4, "Attribute puts"). */
+ * listing (protocol/exclusive-put.md#attribute-puts). */
 #include "../mounted.h"
 #include "../snapshots/take.h"
 #include "../witness/witnessed.h"

@@ -1,5 +1,5 @@
-/* Requests as deltas (PROTOCOL 4): they save bytes, and a receiver that lacks the base still gets
- * the right value. */
+/* Requests as deltas (protocol/exclusive-put.md#deltas): they save bytes, and a receiver that lacks
+ * the base still gets the right value. */
 #include "../rule.h"
 
 #include "base/prng.h"

@@ -1,5 +1,5 @@
 /* After a tombstone collection, a member learns the views of all partitions from a few STALE
- * replies, and so sends each further put once (PROTOCOL 1). */
+ * replies, and so sends each further put once (protocol/terms.md#learning-epochs). */
 #include <stdio.h>
 
 #include "../cluster.h"

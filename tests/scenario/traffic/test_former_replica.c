@@ -1,5 +1,6 @@
-/* What a former replica still has of a key must count neither as an acceptance (PROTOCOL 7) nor as
- * a lost file (PROTOCOL 19). */
+/* What a former replica still has of a key must count neither as an acceptance
+ * (protocol/rebalancing.md#why-a-catch-up-reads-every-key) nor as a lost file
+ * (protocol/checks.md#suspects-and-findings). */
 #include "../cluster.h"
 
 #include "core/check/check.h"

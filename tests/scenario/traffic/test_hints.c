@@ -1,4 +1,4 @@
-/* Hinted handoff (PROTOCOL 6) does not flood a replica that returns. */
+/* Hinted handoff (protocol/sloppy-quorum.md#hints) does not flood a replica that returns. */
 #include "../rule.h"
 
 #include "core/replica/hint.h"

@@ -1,4 +1,4 @@
-/* A client sends a large chunk through one replica (PROTOCOL 8, "Relays"). */
+/* A client sends a large chunk through one replica (protocol/chunks.md#relays). */
 #include "../witness/witnessed.h"
 
 #include "../rule.h"

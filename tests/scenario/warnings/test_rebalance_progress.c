@@ -1,5 +1,5 @@
 /* The verdict's progress of a rebalance whose bodies take minutes: it does not fall back, and the
- * expected end comes true (PROTOCOL 20). */
+ * expected end comes true (protocol/health.md#rules-of-the-verdict). */
 #include "judged.h"
 
 #include "core/repair/convert.h"

@@ -1,5 +1,5 @@
 /* Planned work that advances, and a few fresh hints, need no attention. The same work does
- * if it is stuck, or repairs an outage (PROTOCOL 20). */
+ * if it is stuck, or repairs an outage (protocol/health.md#rules-of-the-verdict). */
 #include "judged.h"
 
 #include "../published.h"

@@ -1,5 +1,5 @@
-/* A copy counts once it is on disk (PROTOCOL 7, "Fault tolerance"). In each story B has missed
- * something that A and the witness have fsynced. */
+/* A copy counts once it is on disk (protocol/fault-tolerance.md#surveys). In each story B has
+ * missed something that A and the witness have fsynced. */
 #include "witnessed.h"
 
 #include "core/move/survey.h"

@@ -1,4 +1,4 @@
-/* The rules of witnesses (PROTOCOL 25), each with the story that needs it. */
+/* The rules of witnesses (protocol/witnesses.md#rules), each with the story that needs it. */
 #include "witnessed.h"
 
 #include "../published.h"

@@ -1,6 +1,7 @@
-/* accidents: what an administrator meets or does after a disaster (PROTOCOL 7): a power cut that a
- * minority does not survive, data directories that are set back, and clones. The accidents end a
- * seed of the flavour "accidents", because the other oracles do not survive them.
+/* accidents: what an administrator meets or does after a disaster
+ * (protocol/recovery.md#lost-state): a power cut that a minority does not survive, data directories
+ * that are set back, and clones. The accidents end a seed of the flavour "accidents", because the
+ * other oracles do not survive them.
  *
  * Their own oracle is a few documents. A document is a record that names its version, and one chunk
  * for each version, as a file has. */

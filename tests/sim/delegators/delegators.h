@@ -1,6 +1,7 @@
-/* delegators: the workload for delegations (PROTOCOL 17). Builders make trees in the mounts of
- * movers.c, which all have -o delegate, and visitors enter those trees from any node. The oracle
- * follows each change to the disks. When all is quiet, movers.c looks for the files. */
+/* delegators: the workload for delegations (protocol/delegations.md#guarantees). Builders make
+ * trees in the mounts of movers.c, which all have -o delegate, and visitors enter those trees from
+ * any node. The oracle follows each change to the disks. When all is quiet, movers.c looks for the
+ * files. */
 #ifndef TOYSTORE_SIM_DELEGATORS_H
 #define TOYSTORE_SIM_DELEGATORS_H
 

@@ -1,6 +1,7 @@
-/* oracle: follows the builders' changes to the disks, and checks the rules of PROTOCOL 17 at each
- * write. Any state of the disks is one that a crash of the holder or a snapshot can show. These
- * checks count disks, so they run only in plans whose three replicas never change. */
+/* oracle: follows the builders' changes to the disks, and checks the rules of
+ * protocol/delegations.md#rules at each write. Any state of the disks is one that a crash of the
+ * holder or a snapshot can show. These checks count disks, so they run only in plans whose three
+ * replicas never change. */
 #include "sim/delegators/delegators.h"
 #include "rules/delegation.h"
 #include "rules/version.h"

@@ -1,5 +1,5 @@
-/* guarantee: decides when an open file must stay readable (PROTOCOL 28, "What a mount may assume").
- * Only three things excuse a loss:
+/* guarantee: decides when an open file must stay readable
+ * (protocol/open-files.md#what-a-mount-may-assume). Only three things excuse a loss:
  *
  *   - The mount was paused or cut off after the open, and its announcement came too late.
  *   - Its session was retired, and the file was changed before the new session announced it.

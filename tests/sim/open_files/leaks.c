@@ -1,10 +1,10 @@
 /* leaks: finds what the deleted files have left on the disks.
  *
  * A process that puts a file's record, or stores a chunk of it, has a *debt*: it may have garbage
- * that only it knows. The debt ends after some seconds without a failure. PROTOCOL 8 leaves a file
- * to the sweep or to a repair if a process is killed with such a debt, or if the outcome of one of
- * those requests is unknown, or the put was sloppy. Even then, the chunks and pages of a garbage
- * list must go. */
+ * that only it knows. The debt ends after some seconds without a failure.
+ * protocol/orphaned-chunks.md#the-sweep leaves a file to the sweep or to a repair if a process is
+ * killed with such a debt, or if the outcome of one of those requests is unknown, or the put was
+ * sloppy. Even then, the chunks and pages of a garbage list must go. */
 #include "sim/open_files/open_files.h"
 
 #include "fs/core/store/keys.h"

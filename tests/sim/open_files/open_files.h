@@ -1,6 +1,6 @@
-/* open_files: the workload of files that are deleted while they are open (PROTOCOL 28). Holders
- * keep a file open on a mount, or download it. Changers unlink, replace and overwrite the same
- * names, through mounts, servers and commands.
+/* open_files: the workload of files that are deleted while they are open
+ * (protocol/open-files.md#garbage). Holders keep a file open on a mount, or download it. Changers
+ * unlink, replace and overwrite the same names, through mounts, servers and commands.
  *
  * The oracles:
  *   contents.c   A read returns only bytes that were written to its file.

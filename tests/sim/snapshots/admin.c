@@ -121,7 +121,8 @@ static bool is_ideal(const struct sim *sim)
 }
 
 /* A storage node that was replaced, but not removed, may have the body of a lost chunk. A snapshot
- * waits for that node until the write is old (PROTOCOL 12). */
+ * waits for that node until the write is old
+ * (protocol/snapshot-durability.md#keys-that-cannot-be-repaired). */
 static bool has_dead_member(const struct core *core)
 {
     size_t count;

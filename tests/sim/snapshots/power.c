@@ -1,5 +1,6 @@
 /* power: cuts the power of all nodes soon after a snapshot is listed, once per seed, and then
- * reads every snapshot that was listed before the cut (PROTOCOL 12, "Durability").
+ * reads every snapshot that was listed before the cut
+ * (protocol/snapshot-durability.md#the-barrier).
  *
  * The cut happens in a forked copy of the simulation, because most workloads rely on writes that
  * they have not synced. The seed itself goes on as if nothing had happened, and fails if the copy

@@ -1,4 +1,4 @@
-/* snapshots: the workload that checks snapshots (PROTOCOL 12).
+/* snapshots: the workload that checks snapshots (protocol/snapshots.md#definition).
  *
  * Writers change a few keys, readers read them in snapshots, and an administrator changes the
  * settings. An oracle built from the writers' acknowledgements says what each snapshot may contain.

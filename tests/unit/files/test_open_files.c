@@ -1,5 +1,6 @@
-/* Open files that keep their data while another process deletes or replaces them (PROTOCOL 28), on
- * the fake store: which garbage stays, when it goes, and what that costs. */
+/* Open files that keep their data while another process deletes or replaces them
+ * (protocol/open-files.md#announcing), on the fake store: which garbage stays, when it goes, and
+ * what that costs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -225,7 +225,8 @@ static void check_no_dangling_reference(void)
     }
 }
 
-/* A cluster fails a SYNC of a version that it has lost, if it can be sure of that (PROTOCOL 4). */
+/* A cluster fails a SYNC of a version that it has lost, if it can be sure of that
+ * (protocol/exclusive-put.md#durable-puts). */
 static bool names_lost_version(const struct toystore_request *request)
 {
     for (size_t i = 0; i < request->key_count; i++) {

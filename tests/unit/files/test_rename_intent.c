@@ -1,4 +1,4 @@
-/* The entry that the intent record of a rename stands for (PROTOCOL 11). */
+/* The entry that the intent record of a rename stands for (protocol/directory-rename.md#steps). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
