@@ -1,4 +1,4 @@
-/* Gives a bucket in the trash a name again; see bucket_rescue.h. */
+/* Moves an S3 bucket with object versions from the trash to lost+found; see bucket_rescue.h. */
 #include "tree/bucket_rescue.h"
 
 #include "base/hash.h"

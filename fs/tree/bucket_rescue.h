@@ -7,8 +7,8 @@
 
 #include "vfs/vfs.h"
 
-/* Moves `bucket`, the entry `name` of `parent`; all three must last until `done`. The result's
- * `bytes` are the new path. The rules of vfs/vfs.h apply. */
+/* Moves `bucket`, the entry `name` of `parent`, to lost+found. All three arguments must stay valid
+ * until `done`. The result's `bytes` are the new path. The rules of vfs/vfs.h apply. */
 void bucket_rescue(struct vfs_node *parent, const char *name, struct vfs_node *bucket,
                    vfs_done_fn *done, void *arg);
 

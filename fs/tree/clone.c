@@ -1,4 +1,5 @@
-/* Turns the steps of a walk into tasks, and runs them when their directories exist; see clone.h. */
+/* Clones a directory tree: turns each step of the source's walk into a task, and runs it once its
+ * parent directory exists in the target; see clone.h. */
 #include "tree/clone_priv.h"
 
 #include "tree/trash_job.h"

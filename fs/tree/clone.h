@@ -18,21 +18,24 @@ struct clone_totals {
 /* ---- merging into an existing tree ---- */
 
 enum clone_outcome {
-    CLONE_LEFT_OUT,   /* after a failure, or because its directory has no copy */
-    CLONE_CREATED,    /* or it is an unfinished directory, which this clone takes over */
-    CLONE_UNLINKED,   /* created, but as a separate file: its directory refuses the hard link */
-    CLONE_KEPT,       /* the name exists. A directory gets the entries that it lacks */
-    CLONE_OTHER_KIND, /* the name exists as another kind of file, and is kept */
-    CLONE_UNLISTED    /* an unknown number of entries at or below this path has no outcome */
+    CLONE_LEFT_OUT, /* not copied, because of a failure or because its parent was not copied */
+    CLONE_CREATED,  /* created, or an unfinished directory that this clone has taken over */
+    CLONE_UNLINKED, /* copied as a separate file, because the hard link failed with -EXDEV */
+    /* The name exists in the target and is kept; a directory gets its missing entries. */
+    CLONE_KEPT,
+    CLONE_OTHER_KIND, /* the name exists in the target with another file type, and is kept */
+    CLONE_UNLISTED /* the source's walk failed here, so some entries at or below it go unreported */
 };
 
 struct clone_entry {
     enum clone_outcome outcome;
     const char *path;
-    mode_t kind;                /* S_IFMT, in the source */
-    struct vfs_node *directory; /* that has or lacks the name in the target; NULL if unknown */
-    struct vfs_node *node;      /* of a directory in the target; else NULL */
-    bool is_substitute; /* a kept directory is not the source's, and has another owner or mode */
+    mode_t kind;                /* file type of the source (the S_IFMT bits) */
+    struct vfs_node *directory; /* parent directory in the target; NULL if unknown */
+    struct vfs_node *node;      /* the entry in the target, if it is a directory; else NULL */
+    /* True if the directory that exists in the target has another inode than the source's, and
+     * another owner, group or mode. */
+    bool is_substitute;
 };
 
 enum clone_stage { CLONE_BEFORE_ENTRIES, CLONE_BEFORE_ATTRIBUTES };
@@ -41,33 +44,36 @@ enum clone_stage { CLONE_BEFORE_ENTRIES, CLONE_BEFORE_ATTRIBUTES };
 struct clone_directory {
     enum clone_stage stage;
     const char *path;
-    const struct reply *source; /* of vfs_inspect() */
+    const struct reply *source; /* attributes of the source directory, from vfs_inspect() */
     struct vfs_node *target;
-    struct list link; /* for the caller */
+    struct list link; /* list link that the caller may use */
 };
 
-/* A merging clone keeps every name that exists, and goes on inside existing directories, which keep
- * their attributes. The directories that it creates are *unfinished* until they get theirs. That
- * state is stored in their mode, so a later merging clone completes them after any interruption. */
+/* Callbacks for a clone that merges into an existing tree. It keeps every existing name, and
+ * descends into existing directories, which keep their attributes. A directory that it creates is
+ * *unfinished* until it gets the source's attributes. That state is stored in its mode, so a later
+ * merging clone completes it after any interruption. */
 struct clone_merging {
-    /* Runs once for each entry of the source, unless the clone ends early. */
+    /* Reports the outcome of each source entry, once, unless the clone ends early. */
     void (*on_entry)(void *arg, const struct clone_entry *entry);
-    /* Runs at each stage of a directory. After true, the directory waits for
-     * clone_directory_continue(), which the callback itself must not call. */
+    /* Called before a new directory gets its entries, and again before it gets its attributes. If
+     * it returns true, the directory waits for clone_directory_continue(), which the callback
+     * itself must not call. */
     bool (*holds_directory)(void *arg, struct clone_directory *directory);
 };
 
 void clone_directory_continue(struct clone_directory *directory);
 
-/* For vfs_make(): a directory that is unfinished, and private to root. */
+/* Attributes for vfs_make() of a directory that is private to root and marked as unfinished. */
 extern const struct vfs_attributes clone_unfinished_directory;
 bool clone_is_unfinished(const struct stat *attr);
-/* Gives a directory the attributes from the vfs_inspect() reply `source`, which must last until
- * `done`. An unfinished directory stays so until it has all of them. */
+/* Gives the directory `target` the attributes in the vfs_inspect() reply `source`, which must stay
+ * valid until `done`. The mark of an unfinished directory is cleared last. */
 void clone_finish_directory(struct vfs_node *target, const struct reply *source, vfs_done_fn *done,
                             void *arg);
 
-/* Makes the clones that share `links` link the other names of `source` to the file `target`. */
+/* Records in the hard link table `links` that `target` is the copy of the file `source`. Clones
+ * that share the table then create the file's other names as links to `target`. */
 void clone_links_add(struct scratch_map *links, const struct stat *source,
                      const struct vfs_node *target);
 bool clone_links_have(struct scratch_map *links, const struct stat *source);
@@ -76,27 +82,30 @@ bool clone_links_have(struct scratch_map *links, const struct stat *source);
 
 /* The arguments of clone_start(). Paths in the callbacks are relative to `from`. */
 struct clone_options {
-    struct vfs *source; /* usually shows a snapshot */
+    struct vfs *source; /* vfs to read from; usually a snapshot */
     struct vfs_path from;
-    struct vfs_path to;                  /* `at` is set; the text is borrowed */
-    const struct clone_merging *merging; /* NULL: a name that exists is a failure */
-    /* The copies of the files with several names. Several clones may share it, one after the other.
-     */
+    struct vfs_path to; /* target path; `at` must be set, and `text` is borrowed */
+    /* Callbacks for a merge; if NULL, a name that exists in the target is a failure. */
+    const struct clone_merging *merging;
+    /* Hard link table: maps the st_ino of each source file with several names to its copy. Clones
+     * that run one after the other may share it. */
     struct scratch_map *links;
-    /* If not 0, each file that gets a file record is first noted in this journal (journal.h). */
+    /* Id of the cleanup journal (journal.h) that logs each FILEID before its file record is stored,
+     * so that a crash leaves no orphan. 0 for no journal. */
     uint64_t journal_id;
-    struct clone_totals *totals; /* grow during the clone */
-    /* Runs for each entry that was not copied, or not all of it; `kind` is its S_IFMT. Returns
-     * false to end the clone. */
+    struct clone_totals *totals; /* counters of copied names and bytes, updated as the clone runs */
+    /* Called for each entry that could not be copied completely; `kind` is its file type (S_IFMT).
+     * Returns false to abort the clone. */
     bool (*on_failure)(void *arg, const char *path, mode_t kind, const struct reply *failure);
     /* Runs for each entry that was created, with the st_ino of its source. May be NULL. */
     void (*on_copied)(void *arg, uint64_t inode);
     /* Runs for each topmost directory whose files automatic snapshots may omit. Returns false to
      * end the clone. May be NULL. */
     bool (*on_transient)(void *arg, const char *path);
-    /* Runs after each step. Returns false to end the clone. */
+    /* Called whenever the clone has made progress. Returns false to abort the clone. */
     bool (*on_progress)(void *arg);
-    /* Runs when no call is in progress any more. `is_whole`: no callback has ended the clone. */
+    /* Called once, when the clone has ended and no vfs call is in flight. `is_whole` is false if a
+     * callback has aborted the clone. */
     void (*done)(void *arg, bool is_whole);
     void *arg;
 };

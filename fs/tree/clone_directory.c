@@ -26,7 +26,8 @@ struct finishing {
     const struct reply *source;
     vfs_done_fn *done;
     void *arg;
-    char *xattr_skipped; /* by the first step, with the next field */
+    /* Name of an xattr that the first step skipped, with `xattr_error`; or NULL. */
+    char *xattr_skipped;
     int xattr_error;
 };
 

@@ -6,43 +6,53 @@
 #include "base/waitq.h"
 #include "tree/clone.h"
 
-enum { CLONE_SLOTS = 64 }; /* tasks that run at once */
+enum { CLONE_SLOTS = 64 }; /* most entries that one clone copies concurrently */
 
 enum task_state {
-    TASK_NEW,      /* its entry is to be created */
-    TASK_OPEN,     /* a directory that takes entries */
-    TASK_COMPLETE, /* a directory that is to get its attributes */
-    TASK_FAILED    /* nothing is created below it */
+    TASK_NEW,      /* the entry has yet to be created in the target */
+    TASK_OPEN,     /* the directory exists in the target, and its entries are being copied */
+    TASK_COMPLETE, /* the directory has all its entries, and has yet to get its attributes */
+    TASK_FAILED    /* the directory could not be copied, so its entries are skipped */
 };
 
-/* One entry of the tree. It is queued, runs in a slot, or is an open directory. */
+/* The copying of one entry of a tree. A task is queued, runs in one of the clone's slots, or is a
+ * directory that waits for its entries. */
 struct task {
-    struct list link; /* in clone->ready, or in the `waiting` of another task */
+    struct list link; /* link in clone->ready, or in the parent's `waiting` list */
     struct clone *clone;
-    struct task *parent; /* NULL for the top */
+    struct task *parent; /* task of the parent directory; NULL for the root of the tree */
     enum task_state state;
     enum clone_outcome outcome;
     mode_t kind;
-    bool was_there;     /* a merging clone has found the name in the target */
-    bool is_substitute; /* see struct clone_entry */
-    struct stat listed; /* the source; complete only for a directory */
+    bool was_there; /* true if a merging clone found the name already in the target */
+    /* True if the directory that exists in the target has another inode than the source's, and
+     * another owner, group or mode. */
+    bool is_substitute;
+    struct stat listed; /* source attributes from the listing; complete only for a directory */
     bool may_be_transient;
-    struct list waiting; /* the entries of a directory that has yet to be created */
-    size_t holds; /* of a directory: its own creation, the walker, and each unfinished entry */
-    struct vfs_node *source, *target; /* of a directory */
+    struct list waiting; /* tasks of child entries that wait until this directory is created */
+    /* Reference count: one for the task's own work and, for a directory, one for the walker and one
+     * for each unfinished child. */
+    size_t holds;
+    /* The directory in the source and its copy; NULL for other file types. */
+    struct vfs_node *source, *target;
 
-    /* While it runs. */
+    /* The remaining fields are used while the task runs in a slot. */
     unsigned slot;
     struct reply inspected;
-    struct vfs_file *file; /* that is being written */
+    struct vfs_file *file; /* target file that is being written, or NULL */
     uint64_t offset;
     struct toystore_op file_id;
-    struct vfs_node *first_copy; /* of the file, if the target has one */
-    bool is_unlinked;            /* the link to that copy was refused */
-    struct timespec found_mtime; /* of a link or special file that was there */
+    /* Existing copy of the source file, to which this name is linked; or NULL. */
+    struct vfs_node *first_copy;
+    /* True if linking to `first_copy` failed with -EXDEV, so the file is copied. */
+    bool is_unlinked;
+    /* Mtime of a symlink or special file that was already in the target. */
+    struct timespec found_mtime;
     struct clone_directory held;
-    struct task *next_name; /* another name of the file, which waits in its slot for this task */
-    bool is_large;          /* counted in clone->large_files */
+    /* Task for another hard link to the same file, which runs after this one. */
+    struct task *next_name;
+    bool is_large; /* true while the file is counted in clone->large_files */
     char path[];
 };
 
@@ -53,13 +63,13 @@ struct clone {
     enum { CLONE_WALKS, CLONE_HAS_WALKED } walk;
     bool is_ended_early;
     struct list ready;
-    size_t unfinished; /* tasks in the state TASK_NEW */
+    size_t unfinished; /* number of tasks in the state TASK_NEW */
     struct task *slots[CLONE_SLOTS];
     unsigned running;
     unsigned large_files;
     struct waitq large_waiters;
 
-    /* The journal has one FILEID for each slot: that of the last task which needed a note. */
+    /* Contents of the cleanup journal: for each slot, the FILEID that a task in it logged last. */
     struct toystore_op noted[CLONE_SLOTS];
     struct waitq journal_waiters, next_journal_waiters;
     struct reply journal_failure;
@@ -71,24 +81,27 @@ void task_end(struct task *task, const struct reply *failure);
 
 /* ---- clone_entry.c ---- */
 void task_run(struct task *task);
-/* Continues a task for a file with hard links, when no task for another of its names is ahead. */
+/* Creates the task's name for a file with hard links: links it to the file's existing copy, or else
+ * copies the file. Call it only after earlier tasks for the same file have ended. */
 void task_take_turn(struct task *task);
 /* Returns the path of the task's entry in the target. */
 struct vfs_path task_target(const struct task *task);
-/* If `result` is an error or has skipped an extended attribute, takes the task over and returns
- * true. The task then fails, unless a merging clone has met an existing name. */
+/* Handles a failed vfs call. Returns false if `result` has no error and skipped no extended
+ * attribute. Otherwise returns true, and the caller must not continue the task: it fails or, if a
+ * merging clone got -EEXIST, continues with the existing entry. */
 bool task_has_failed(struct task *task, const struct vfs_result *result);
-/* Likewise, if the clone has been ended early. */
+/* If the clone has been aborted, fails the task with -EINTR and returns true. */
 bool task_is_interrupted(struct task *task);
-/* Ends the task that is its `arg` with the result. */
+/* Callback for a task's last vfs call: ends the task `arg` with the call's result. */
 vfs_done_fn task_on_done;
 /* Returns the attributes for a copy of a file. They borrow from its vfs_inspect() reply. */
 struct vfs_attributes clone_attributes(const struct reply *inspected);
 
 /* ---- clone_directory.c ---- */
-/* Creates the directory of an inspected task, unless it was there, and ends the task. */
+/* Creates the task's directory in the target, unless it exists, and ends the task. The source must
+ * have been inspected. */
 void directory_task_open(struct task *task);
-/* Gives the directory its attributes, and ends the task. */
+/* Copies the source's attributes to the task's target directory, and ends the task. */
 void directory_task_complete(struct task *task);
 
 #endif

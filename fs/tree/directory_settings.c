@@ -1,7 +1,7 @@
-/* See directory_settings.h. For the quotas and then for the classes, a drop reads the list, adds
- * the directories' items to the removed ones, and only then deletes them from the list. So at any
- * time one of the two has an item. The nodes delete the usage of a quota that is no longer listed.
- */
+/* Removes the quotas and storage classes of deleted directories; see directory_settings.h. For the
+ * quotas and then for the classes, a drop reads the list, adds the directories' items to the
+ * removed ones, and only then deletes them from the list. So at any time one of the two has an
+ * item. The nodes delete the usage of a quota that is no longer listed. */
 #include "tree/directory_settings.h"
 
 #include "fs/core/classes/class_list.h"
@@ -26,7 +26,8 @@ struct items {
 
 struct list_format {
     const char *key, *removed_key;
-    bool (*decode)(struct slice value, struct items *ret); /* appends; false if malformed */
+    /* Appends the items of the encoded list `value` to `ret`. Returns false if it is malformed. */
+    bool (*decode)(struct slice value, struct items *ret);
     void (*encode)(const struct items *items, bool has_paths, struct buf *out);
 };
 
@@ -95,8 +96,8 @@ struct dropping {
     const struct toystore_op *files;
     size_t count;
     const struct list_format *format;
-    struct blob *listed;  /* the list as it was read */
-    struct items dropped; /* of `listed` */
+    struct blob *listed;  /* the list of quotas or classes, as it was read */
+    struct items dropped; /* the items of `listed` that are to be removed */
     tree_done_fn *done;
     void *arg;
 };

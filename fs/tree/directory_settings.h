@@ -9,7 +9,8 @@
 #define KEY_REMOVED_QUOTAS  ".toystore/config/removed-quotas"
 #define KEY_REMOVED_CLASSES ".toystore/config/removed-classes"
 
-enum { REMOVED_SETTINGS_MAX = 1000 }; /* in each list; no tree can have more */
+/* Most items in each list of removed quotas or storage classes. */
+enum { REMOVED_SETTINGS_MAX = 1000 };
 
 /* Removes the quotas and storage classes of the directories with the FILEIDs `files`, which must
  * last until `done`. A list of quotas or classes that cannot be decoded is left alone. */

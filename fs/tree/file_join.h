@@ -1,4 +1,5 @@
-/* Looks up many FILEIDs at once, by sorting both sides instead of probing a table. Pure. */
+/* file_join: looks up many FILEIDs at once with a sort-merge join, instead of probing a table.
+ * Pure. */
 #ifndef TOYSTORE_FS_TREE_FILE_JOIN_H
 #define TOYSTORE_FS_TREE_FILE_JOIN_H
 
@@ -21,7 +22,8 @@ struct file_match {
 };
 
 void file_join_init(struct file_join *join, struct scratch *scratch);
-/* Adds a FILEID and its value to the lookup table. Of several values for one, the first counts. */
+/* Adds a FILEID and its value to the lookup table. If a FILEID is added twice, the first value
+ * wins. */
 void file_join_offer(struct file_join *join, const struct toystore_op *file, uint32_t value);
 /* Queues a lookup of `file`, whose value file_join_next() returns together with `entry`. */
 void file_join_want(struct file_join *join, const struct toystore_op *file, uint32_t entry);

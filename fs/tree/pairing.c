@@ -79,7 +79,7 @@ uint32_t pair_replaced(const struct tree *new, uint32_t entry, const struct tree
 }
 
 struct succession {
-    struct entry_map earlier, later; /* each is the inverse of the other */
+    struct entry_map earlier, later; /* maps from new entries to old ones, and the inverse */
 };
 
 static void pair_unless_taken(struct succession *succession, uint32_t new, uint32_t old)

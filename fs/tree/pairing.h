@@ -1,5 +1,5 @@
-/* Finds the entries of two trees (tree.h) that belong together. Pure. Each function reads the trees
- * in order, and sorts where it needs to. The caller frees the result. */
+/* Matches the entries of two directory trees (tree.h), by path or by FILEID. Pure. Each function
+ * reads the trees in order, and sorts where it needs to. The caller frees the result. */
 #ifndef TOYSTORE_FS_TREE_PAIRING_H
 #define TOYSTORE_FS_TREE_PAIRING_H
 
@@ -17,8 +17,8 @@ struct entry_map pair_by_file(const struct tree *from, const struct tree *to);
 struct entry_map pair_with_earlier(const struct tree *new, const struct tree *old,
                                    const struct entry_map *excluded);
 
-/* Returns the entry of `old` that had the name and the kind of `entry` of `new`, or TREE_NONE.
- * `earlier` is from pair_with_earlier(). */
+/* Returns the entry of `old` that had the same name and file type as `entry` of `new`, or
+ * TREE_NONE. `earlier` is the result of pair_with_earlier(). */
 uint32_t pair_replaced(const struct tree *new, uint32_t entry, const struct tree *old,
                        const struct entry_map *earlier);
 

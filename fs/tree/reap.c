@@ -19,7 +19,7 @@
 
 enum {
     ROUND_ITEMS = 4096,
-    IDLE_PASSES_MAX = 3, /* in a row, that delete nothing */
+    IDLE_PASSES_MAX = 3, /* the reaper gives up after this many passes in a row delete nothing */
     RETRY_MS = 1000
 };
 

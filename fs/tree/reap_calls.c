@@ -1,4 +1,4 @@
-/* The items of a reaper's round, and their calls in flight; see reap_priv.h. */
+/* Runs a tree deletion's vfs calls in parallel, under an adaptive limit; see reap_priv.h. */
 #include "tree/reap_priv.h"
 
 #include "fs/core/store/fs_priv.h"

@@ -1,5 +1,6 @@
-/* The state of a reaper. reap.c walks the tree, reap_round.c deletes the names of one round, and
- * reap_calls.c keeps their calls in flight. */
+/* The state of a reaper, which deletes a directory tree in rounds of a few thousand names. reap.c
+ * walks the tree, reap_round.c deletes the names of one round, and reap_calls.c keeps their calls
+ * in flight. */
 #ifndef TOYSTORE_FS_TREE_REAP_PRIV_H
 #define TOYSTORE_FS_TREE_REAP_PRIV_H
 
@@ -8,7 +9,8 @@
 #include "tree/walker.h"
 #include "wire/cursor.h"
 
-/* Calls in flight. */
+/* Limits on a reaper's vfs calls in flight: fixed if it is throttled, else adaptive in this
+ * range. */
 enum { REAP_PACED_CALLS = 16, REAP_CALLS_MIN = 64, REAP_CALLS_MAX = 512 };
 
 #define STATE(name) REAP_##name
@@ -21,37 +23,38 @@ enum { REAP_PACED_CALLS = 16, REAP_CALLS_MIN = 64, REAP_CALLS_MAX = 512 };
     S(FIND, reap_find, TO(FILL) | TO(CLOSE))                                                       \
     /* Takes the next names from the walker. */                                                    \
     S(FILL, reap_fill, TO(FLAG) | TO(CLOSE))                                                       \
-    /* Flags the directories, parents first. */                                                    \
+    /* Flags the directories as trashed, parents first, so that they cannot be moved out. */       \
     S(FLAG, reap_flag, TO(NOTE) | TO(CLOSE))                                                       \
-    /* Reads the files that have records, as many as the journal takes, and stores it. */          \
+    /* Collects cleanup notes for files that have a file record, and stores the journal. */        \
     S(NOTE, reap_note, TO(JOURNAL) | TO(CLOSE))                                                    \
     S(JOURNAL, reap_journal, TO(UNLINK) | TO(CLOSE))                                               \
     /* Deletes the names, and waits for the deletion of their records and chunks. */               \
     S(UNLINK, reap_unlink, TO(SETTLE))                                                             \
     S(SETTLE, reap_settle, TO(NOTE) | TO(SETTINGS) | TO(CLOSE))                                    \
-    /* Removes the quotas and classes of the finished directories, and then those. */              \
+    /* Removes the quotas and classes of the emptied directories, then the directories. */         \
     S(SETTINGS, reap_settings, TO(RMDIR) | TO(CLOSE))                                              \
     S(RMDIR, reap_rmdir, TO(REST) | TO(CLOSE))                                                     \
     S(REST, reap_rest, TO(FILL) | TO(CLOSE))                                                       \
-    /* Ends the pass. */                                                                           \
+    /* Ends this pass over the tree, and starts another if names may remain. */                    \
     S(CLOSE, reap_close, TO(RECOVER) | TO(END))                                                    \
     S(END, reap_end, 0)
 enum { REAP_STATES(OPERATION_ENUM) };
 
-/* A name of the tree. A directory's item lasts from the round that enters it to the one that leaves
- * it. */
+/* A file or directory that a reaper is to delete. A directory's item lasts from the round that
+ * enters it to the one that leaves it. */
 struct item {
     struct reap *reap;
     struct item *parent;
     enum {
-        ITEM_LISTED, /* a directory that is not flagged yet, or a file that needs a note */
-        ITEM_READY,  /* it may be deleted */
-        ITEM_SETTLED /* it is gone, has been moved away, or waits for the next pass */
+        ITEM_LISTED, /* a directory not yet flagged as trashed, or a file not yet journaled */
+        ITEM_READY,  /* the entry may be deleted */
+        ITEM_SETTLED /* the entry is deleted, was moved away, or is left for the next pass */
     } state;
-    unsigned depth;             /* of a directory; 0 for a file */
-    struct vfs_node *node;      /* of a directory */
-    struct toystore_op version; /* of a file for vfs_discard(), or none */
-    uint64_t called_ns;         /* when its last call began */
+    unsigned depth;        /* depth of a directory, 1 for the root; 0 for a file */
+    struct vfs_node *node; /* vfs node of a directory; NULL for a file */
+    /* Listed version of a file, for vfs_discard(); zero if it needs vfs_remove(). */
+    struct toystore_op version;
+    uint64_t called_ns; /* monotonic time at which the item's last vfs call began */
     char name[];
 };
 
@@ -60,28 +63,29 @@ struct items {
     size_t count, capacity;
 };
 
-/* Starts the call for an item, and returns true, unless the item needs none. */
+/* Starts the vfs call for `item` and returns true, or returns false if the item needs none. */
 typedef bool item_fn(struct item *item);
 
 struct reap {
     struct reap_options options;
     const struct store_face *face;
     uint8_t state;
-    struct item *above; /* the parent of the top */
+    struct item *above; /* item for the directory that contains the tree's root */
     char *top_name;
     struct walker *walker;
-    struct items entered, files, left; /* of this round */
+    /* The current round's work: directories entered, files found, and directories fully walked. */
+    struct items entered, files, left;
     struct toystore_op *left_ids;
     struct buf notes;
-    struct cursor replayed; /* in `notes` */
+    struct cursor replayed; /* position in `notes` of the next cleanup note to replay */
     uint64_t cleanup_mark;
 
-    /* The calls of the current state. */
+    /* Progress of reap_call_for_each() in the current state. */
     const struct items *items;
     size_t next_item;
     item_fn *start;
     unsigned calls, depth, next_state;
-    unsigned window; /* the most calls in flight */
+    unsigned window; /* current limit on vfs calls in flight */
 
     enum { PASS_WALKS, PASS_WALKED, PASS_BROKEN, PASS_STOPPED, PASS_TOP_IS_GONE } pass;
     uint64_t round_began_ns, removed, unreported;
@@ -112,9 +116,9 @@ void reap_record_result(struct reap *reap, const char *name, const struct vfs_re
 /* ---- reap_calls.c ---- */
 
 struct item *reap_item_new(struct reap *reap, struct item *parent, const char *name);
-void reap_item_free(struct item *item); /* NULL is allowed */
+void reap_item_free(struct item *item); /* accepts NULL */
 void reap_items_add(struct items *items, struct item *item);
-void reap_items_clear(struct items *items); /* frees the items */
+void reap_items_clear(struct items *items); /* frees every item and empties the array */
 /* Starts an asynchronous call per item with `start`, in order. The tree deletion enters
  * `next_state` once each call has ended with reap_call_end(). */
 void reap_call_for_each(struct reap *reap, const struct items *items, item_fn *start,

@@ -1,4 +1,4 @@
-/* Bytes in a scratch space; see scratch_buf.h. */
+/* A byte buffer that can spill to disk; see scratch_buf.h. */
 #include "tree/scratch_buf.h"
 
 #include "base/hash.h"

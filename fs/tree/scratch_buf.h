@@ -1,4 +1,5 @@
-/* Like struct buf, but in a scratch space (base/scratch.h): for encodings that grow with a tree. */
+/* scratch_buf: a byte buffer like struct buf, but in a scratch space that spills to disk
+ * (base/scratch.h). It holds encodings whose size grows with a tree. */
 #ifndef TOYSTORE_FS_TREE_SCRATCH_BUF_H
 #define TOYSTORE_FS_TREE_SCRATCH_BUF_H
 
@@ -17,33 +18,34 @@ static inline uint64_t scratch_buf_size(const struct scratch_buf *buf)
 }
 
 void scratch_buf_append(struct scratch_buf *buf, struct slice bytes);
-/* Appends the bytes of `pending`, and empties that for the next ones. */
+/* Appends the bytes of `pending` to `buf`, and empties `pending`. */
 void scratch_buf_drain(struct scratch_buf *buf, struct buf *pending);
 /* Appends the bytes of `from` that begin at offset `at`. */
 void scratch_buf_copy(struct scratch_buf *buf, const struct scratch_buf *from, uint64_t at);
-/* Replaces the contents of `room` by up to `size` bytes at offset `at`, and returns them. A NUL
- * follows them. */
+/* Reads up to `size` bytes at offset `at` into `room`, replacing its contents, and returns them. A
+ * NUL follows the bytes. */
 struct slice scratch_buf_read(const struct scratch_buf *buf, uint64_t at, size_t size,
                               struct buf *room);
 /* Returns hash64_seeded() of all bytes. */
 uint64_t scratch_buf_hash(const struct scratch_buf *buf, uint64_t seed);
-/* Leaves the buffer empty and usable. */
+/* Frees the contents. The buffer is then empty and can be reused. */
 void scratch_buf_free(struct scratch_buf *buf);
 
 /* ---- a list of strings ---- */
 
 void scratch_buf_add_text(struct scratch_buf *buf, struct slice text);
-/* Returns the string at offset *at, which starts as 0, and advances that. Returns NULL at the end.
- * The result is in `room`. */
+/* Reads the string at offset *at, which starts as 0, into `room`, and advances *at. Returns the
+ * string, or NULL at the end of the buffer. */
 const char *scratch_buf_next_text(const struct scratch_buf *buf, uint64_t *at, struct buf *room);
 
 /* ---- decoding ---- */
 
-/* A cursor on a window of a scratch_buf. Starts zeroed, except for `from`. */
+/* Decodes a scratch_buf sequentially, through a window in memory. Starts zeroed, except for
+ * `from`. */
 struct scratch_reader {
     const struct scratch_buf *from;
     struct cursor cursor;
-    struct buf window; /* the caller frees it */
+    struct buf window; /* in-memory copy of the part being decoded; the caller frees it */
     uint64_t window_at;
 };
 

@@ -1,4 +1,4 @@
-/* Tables in a scratch space; see scratch_rows.h. */
+/* Tables of fixed-size rows that can spill to disk; see scratch_rows.h. */
 #include "tree/scratch_rows.h"
 
 static const uint32_t no_entry = TREE_NONE;

@@ -5,12 +5,13 @@
 
 #include "base/scratch.h"
 
-/* A row that has never been set equals `blank`. A zeroed table is empty, and can be freed. */
+/* A table of fixed-size rows that can spill to disk. A row that has never been set equals `blank`.
+ * A zeroed table is empty, and can be freed. */
 struct scratch_rows {
     struct scratch *scratch;
     const void *blank;
     size_t row_size;
-    uint64_t count; /* up to the last row that has been set */
+    uint64_t count; /* number of rows: the highest index that has been set, plus 1 */
     struct scratch_array array;
 };
 
@@ -22,14 +23,15 @@ struct scratch_rows {
 void scratch_rows_get(const struct scratch_rows *rows, uint64_t index, void *ret);
 void scratch_rows_set(struct scratch_rows *rows, uint64_t index, const void *row);
 void scratch_rows_add(struct scratch_rows *rows, const void *row);
-/* Leaves the table empty and usable. */
+/* Frees the rows. The table is then empty and can be reused. */
 void scratch_rows_free(struct scratch_rows *rows);
 
 /* ---- tables of entry numbers (tree.h) ---- */
 
 #define TREE_NONE UINT32_MAX
 
-/* Maps each entry to an entry of the same or another tree; at first to TREE_NONE. */
+/* Maps the entry numbers of a tree to entries of the same or another tree. Unset values are
+ * TREE_NONE. */
 struct entry_map {
     struct scratch_rows rows;
 };
@@ -45,7 +47,7 @@ static inline bool entry_map_has(const struct entry_map *map, uint32_t entry)
     return entry_map_get(map, entry) != TREE_NONE;
 }
 
-/* A growing list of entries. */
+/* A growing list of tree entry numbers, in a scratch space. */
 struct entry_list {
     struct scratch_rows rows;
 };
@@ -53,7 +55,7 @@ struct entry_list {
 struct entry_list entry_list_new(struct scratch *scratch);
 void entry_list_add(struct entry_list *list, uint32_t entry);
 uint32_t entry_list_at(const struct entry_list *list, size_t index);
-/* Leaves the list empty and usable. */
+/* Frees the contents. The list is then empty and can be reused. */
 void entry_list_free(struct entry_list *list);
 
 static inline size_t entry_list_count(const struct entry_list *list)

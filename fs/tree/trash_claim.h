@@ -11,28 +11,29 @@
 
 enum { TRASH_RENEWAL_MS = 3000 };
 
-/* `error` is 0 or a negative errno, and then `why` has the cause in words. */
+/* Completion callback of a tree operation. `error` is 0, or a negative errno that `why`
+ * describes. */
 typedef void tree_done_fn(void *arg, int error, const char *why);
 
 enum claim_action {
-    CLAIM_ADD,     /* lists the entry as ours. -EBUSY: the list is full */
-    CLAIM_TAKE,    /* takes it over. -ESTALE: it no longer has the `owner` and `beat` that we saw */
-    CLAIM_RENEW,   /* -ESTALE: another process has taken it over */
-    CLAIM_LAPSE,   /* ends the renewals, so that another attempt follows after a pause */
-    CLAIM_RELEASE, /* lists it without an owner, for the first node that looks */
-    CLAIM_FINISH   /* removes the entry */
+    CLAIM_ADD,     /* add the entry as owned by this process; -EBUSY if the list is full */
+    CLAIM_TAKE,    /* take the entry over; -ESTALE if its `owner` or `beat` has changed since */
+    CLAIM_RENEW,   /* extend the claim; -ESTALE if another process has taken it over */
+    CLAIM_LAPSE,   /* stop renewing, so that a node retries the work once the claim expires */
+    CLAIM_RELEASE, /* leave the entry without an owner, so that any node can take it at once */
+    CLAIM_FINISH   /* remove the entry from the trash list */
 };
 
 /* A renewed lease on an entry of the trash list. The struct must not be moved in memory. */
 struct trash_claim {
     struct store_face face;
-    struct trash_entry entry; /* as it is to be stored; the caller may update it */
+    struct trash_entry entry; /* the entry that the next update stores; the caller may change it */
     uint64_t owner;
     uint64_t timer;
     bool is_updating;
     struct claim_request {
         enum claim_action action;
-        tree_done_fn *done; /* NULL: a periodic renewal, or no request */
+        tree_done_fn *done; /* completion callback; NULL for a periodic renewal or no request */
         void *arg;
     } current, next;
 };
@@ -43,7 +44,8 @@ uint64_t trash_id_new(const struct store_face *face);
 void trash_claim_init(struct trash_claim *claim, const struct store_face *face,
                       const struct trash_entry *entry);
 /* Applies `action` to the trash list; one call at a time. After a successful ADD, TAKE or RENEW,
- * the claim renews itself until LAPSE, RELEASE or FINISH, and may be freed once that has ended. */
+ * the claim renews itself until LAPSE, RELEASE or FINISH, and may be freed once that action has
+ * ended. */
 void trash_claim_do(struct trash_claim *claim, enum claim_action action, tree_done_fn *done,
                     void *arg);
 

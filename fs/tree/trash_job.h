@@ -6,29 +6,31 @@
 
 #include "tree/reap.h"
 
-/* The release with protocol version 8 builds a copy beside its target, under this prefix and its
- * name in the trash. */
+/* Name prefix of an unfinished copy. The release with protocol version 8 builds a copy beside its
+ * target, named by this prefix and trash_name_format(). */
 #define COPY_PREFIX ".toystore-clone-"
 
 enum trash_effort {
-    TRASH_LEAVES_TO_NODES, /* only lists the tree, and takes its trash snapshot */
+    TRASH_LEAVES_TO_NODES, /* list the tree and take its snapshot; the nodes delete it later */
     TRASH_REAPS,
     TRASH_REAPS_PACED
 };
 
 struct trash_job_options {
-    struct vfs *vfs;          /* as for reap_start() */
-    struct trash_entry entry; /* it is copied */
-    enum claim_action claim;  /* CLAIM_ADD for one's own entry, or CLAIM_TAKE */
+    struct vfs *vfs;          /* must use durable writes and strict quorums */
+    struct trash_entry entry; /* trash list entry to work on; the job copies it */
+    enum claim_action claim;  /* CLAIM_ADD to add a new entry, or CLAIM_TAKE to take one over */
     enum trash_effort effort;
-    /* Runs often, with the names that the job has deleted. Returns false to leave the rest to the
-     * nodes. May be NULL. */
+    /* Called often, with the total number of names that the job has deleted. Returns false to leave
+     * the rest to the storage nodes. May be NULL. */
     bool (*on_progress)(void *arg, uint64_t removed);
-    /* Runs when the work on the trash snapshot has ended. `why_missed` is NULL unless the undo has
-     * to do without that snapshot. May be NULL. */
+    /* Called when the step that snapshots the trashed tree has ended. `why_missed` is NULL, or the
+     * reason why `undelete` will lack that snapshot. May be NULL. */
     void (*on_snapshot)(void *arg, const char *why_missed);
-    bucket_rescued_fn *on_rescued; /* as for reap_start() */
-    /* Errors: -ESTALE if another process has taken the entry first; those of reap_start(). */
+    /* Called for each versioned bucket that is moved to lost+found; may be NULL. */
+    bucket_rescued_fn *on_rescued;
+    /* Called when the job has ended. Errors: -ESTALE if another process has taken the entry first;
+     * those of reap_start(). */
     tree_done_fn *done;
     void *arg;
 };

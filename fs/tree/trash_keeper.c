@@ -1,5 +1,5 @@
-/* A storage node's part in emptying the trash; see trash_keeper.h. One timer drives it, and it has
- * at most one request or job in progress. */
+/* The background task by which a storage node empties the trash; see trash_keeper.h. One timer
+ * drives it, and it has at most one request or job in progress. */
 #include "tree/trash_keeper.h"
 
 #include "fs/core/store/internal_record.h"
@@ -15,7 +15,7 @@ enum {
     TICK_MS = 10000,
     SEARCH_MS = 60000,
     TREE_TAKEOVER_MS = 20000,
-    COPY_TAKEOVER_MS = 120000 /* a mistake would make a running copy fail */
+    COPY_TAKEOVER_MS = 120000 /* longer, because a wrong takeover would fail a running copy */
 };
 
 /* When this node first saw the current owner and renewal count of a trash list entry. */
@@ -25,15 +25,16 @@ struct sighting {
 
 struct trash_keeper {
     struct store_face face;
-    struct vfs *vfs; /* only during a search or a job, so that its caches go with them */
+    /* Exists only during a search or a job, so that its caches are freed afterwards. */
+    struct vfs *vfs;
     bool is_dismissed;
     uint64_t search_due_ns;
     struct trash_list list;
     struct sighting sightings[TRASH_ENTRIES_MAX];
     size_t sighting_count;
-    uint64_t found[TRASH_ENTRIES_MAX]; /* by the search */
+    uint64_t found[TRASH_ENTRIES_MAX]; /* ids of the trees that the search of the trash has found */
     size_t found_count;
-    uint64_t unlisted; /* one of those that the trash list lacks, or 0 */
+    uint64_t unlisted; /* id of a found tree that the trash list lacks, or 0 */
 };
 
 static void keeper_on_timer(void *arg);

@@ -1,4 +1,5 @@
-/* trash_keeper: a storage node's part in emptying the trash (PROTOCOL 27).
+/* trash_keeper: the background task by which a storage node empties the trash
+ * (protocol/trees.md#claims).
  *
  * It reads the trash list every 10 s, and takes one entry at a time that has no owner, or whose
  * owner has stopped renewing it. Once a minute it adds the trees that the list lacks. */
@@ -12,6 +13,7 @@
 struct trash_keeper *trash_keeper_start(const struct store_face *face);
 /* Stops emptying the trash on this node while its store keeps running. The keeper frees itself. */
 void trash_keeper_dismiss(struct trash_keeper *keeper);
-void trash_keeper_free(struct trash_keeper *keeper); /* after the store has stopped; accepts NULL */
+/* Frees the keeper after its store has stopped. Accepts NULL. */
+void trash_keeper_free(struct trash_keeper *keeper);
 
 #endif

@@ -1,7 +1,7 @@
 /* trash_list: the cluster's record of the trees that wait for their removal, and of the copies that
- * are being built (PROTOCOL 27). Pure.
+ * are being built (protocol/trees.md#claims). Pure.
  *
- * The record spares double work, and feeds `toystore status`. The trash itself decides what is
+ * The record avoids duplicate work, and feeds `toystore status`. The trash itself decides what is
  * deleted, so a tree that is missing here is found there later. The record is a sequence of
  * MessagePack arrays, to which a later release may append fields. */
 #ifndef TOYSTORE_FS_TREE_TRASH_LIST_H
@@ -13,30 +13,31 @@
 
 enum {
     TRASH_TREES_MAX = 64,
-    TRASH_ENTRIES_MAX = 192, /* the others are for copies */
+    TRASH_ENTRIES_MAX = 192, /* limit for trees and copies together; TRASH_TREES_MAX may be trees */
     TRASH_FAILURE_SIZE_MAX = 200,
     TRASH_NAME_SIZE = 17
 };
 
-/* Stored: never renumber. */
+/* The kind of a trash list entry. The values are stored: never renumber them. */
 enum trash_kind {
-    TRASH_TREE, /* it is in the trash */
-    TRASH_COPY  /* it is being built for `path`, and is deleted if its owner dies */
+    TRASH_TREE, /* a removed tree that waits in the trash to be deleted */
+    TRASH_COPY  /* a copy that is being built for `path`; deleted if its owner dies */
 };
 
 struct trash_entry {
-    uint64_t id; /* random, and never 0 */
+    uint64_t id; /* random id of the tree or copy; never 0 */
     enum trash_kind kind;
-    uint64_t owner;       /* of the claim; 0: anybody may take it */
-    uint64_t beat;        /* grows while the owner lives */
-    uint64_t removed;     /* names, so far */
-    uint64_t progress_s;  /* when it was listed, or a name was last removed */
-    struct slice path;    /* that the tree had, or the copy is to get; empty: unknown */
-    struct slice failure; /* of the last attempt, or empty */
+    uint64_t owner;       /* id of the process that has claimed the entry; 0 if unclaimed */
+    uint64_t beat;        /* heartbeat counter, incremented whenever the owner renews its claim */
+    uint64_t removed;     /* number of names deleted so far */
+    uint64_t progress_s;  /* Unix time when the entry was added, or a name was last deleted */
+    struct slice path;    /* former path of the tree, or target of the copy; empty if unknown */
+    struct slice failure; /* error message of the last attempt to delete it; empty if none */
 };
 
 struct trash_list {
-    struct trash_entry entries[TRASH_ENTRIES_MAX]; /* the longest unclaimed first */
+    /* Ordered by when they were added or last taken over, oldest first. */
+    struct trash_entry entries[TRASH_ENTRIES_MAX];
     size_t count;
 };
 
@@ -44,7 +45,8 @@ struct trash_list {
  * then has the entries before that point. */
 bool trash_list_decode(struct slice value, struct trash_list *ret);
 void trash_list_encode(const struct trash_list *list, struct buf *out);
-struct trash_entry *trash_list_find(struct trash_list *list, uint64_t id); /* or NULL */
+/* Returns the entry with `id`, or NULL. */
+struct trash_entry *trash_list_find(struct trash_list *list, uint64_t id);
 /* Appends `entry`, whose id must be new. Returns false at TRASH_ENTRIES_MAX or TRASH_TREES_MAX. */
 bool trash_list_add(struct trash_list *list, const struct trash_entry *entry);
 void trash_list_remove(struct trash_list *list, uint64_t id);

@@ -42,9 +42,9 @@ struct taker {
     uint8_t state;
     char name[TRASH_NAME_SIZE];
     uint64_t began_ns;
-    struct trash_snapshot_status status; /* in the settings that were read last */
-    enum trash_snapshot_state outcome;   /* for SETTLE */
-    bool is_absent;                      /* FIND has not found the tree */
+    struct trash_snapshot_status status; /* state according to the history settings as last read */
+    enum trash_snapshot_state outcome;   /* state that the SETTLE step stores */
+    bool is_absent; /* true if the FIND step did not find the tree in the trash */
     /* The snapshot that the node holds for this process: its logical time, and its label. */
     uint64_t taken_at_us, taken_time_us;
     struct backend_snapshot backends[2]; /* the undo snapshot, and the trash snapshot */

@@ -1,5 +1,6 @@
 /* trash_snapshot: takes the snapshot that has a removed tree in its final state, in the trash
- * (rules/history_trash.h, PROTOCOL 27), and releases it if the undo snapshot has the same tree.
+ * (rules/history_trash.h, protocol/trees.md#trash-snapshots), and releases it if the undo snapshot
+ * has the same tree.
  *
  * The history settings have the whole state, so any process may start at any time, and several may
  * work on one tree. If no snapshot can be taken for 5 minutes, or a disk is full, the state becomes
@@ -10,7 +11,8 @@
 #include "rules/history_trash.h"
 #include "vfs/vfs.h"
 
-/* Longer than a dead mount or the restart of a node delays a snapshot. */
+/* How long a snapshot may keep failing before the obstacle counts as lasting. It exceeds the delay
+ * from a dead mount or a node's restart. */
 enum { SNAPSHOT_OBSTACLE_LASTING_MS = 300000 };
 
 struct trash_snapshot_options {
@@ -19,9 +21,9 @@ struct trash_snapshot_options {
     /* The path of the tree in the undo snapshot; borrowed. If it is empty, the tree counts as
      * changed. NULL: the work ends before the comparison, in the state UNCOMPARED. */
     const char *path;
-    bool (*goes_on)(void *arg); /* runs often; false ends the work with -EINTR */
-    /* Without an error, the state is DUE only if the tree is not in the trash. `why` has the cause
-     * of an error, or of the state MISSED. */
+    bool (*goes_on)(void *arg); /* polled often; returning false aborts the work with -EINTR */
+    /* Called when the work has ended. Without an error, `status` has the state DUE only if the tree
+     * is not in the trash. `why` explains an error, or the state MISSED. */
     void (*done)(void *arg, int error, const char *why, struct trash_snapshot_status status);
     void *arg;
 };

@@ -19,23 +19,25 @@ enum { TREE_TOP = 0 };
 
 struct tree_attributes {
     uint32_t mode, uid, gid;
-    uint64_t size; /* of a regular file; otherwise 0 */
+    uint64_t size; /* size of a regular file in bytes; 0 for other types */
     uint64_t rdev;
     int64_t atime_ns, mtime_ns;
 };
 
 struct tree_entry {
-    /* Set by the tree. */
+    /* The fields up to `name_size` are set by the tree, not by the caller of tree_add(). */
     uint32_t parent, primary;
     uint32_t first_child, child_count;
     uint64_t name_at;
     uint8_t name_size;
 
-    /* Only for an entry that was read from a store. */
+    /* True if the entry was read from a store. Only then are the fields up to `identity` set. */
     bool is_stored;
-    uint8_t part; /* names are hard links only within one part, such as one snapshot */
-    bool is_bucket, may_have_transient_files; /* of a directory */
-    bool is_redirect; /* a directory that is in another part than its parent's entries */
+    /* Number of the source, such as a snapshot; hard links are joined only within one. */
+    uint8_t part;
+    /* True if the directory is an S3 bucket; true if automatic snapshots may omit its files. */
+    bool is_bucket, may_have_transient_files;
+    bool is_redirect; /* true for a directory read from another source (`part`) than its siblings */
     struct vfs_identity identity;
 
     struct tree_attributes attr;
@@ -52,10 +54,10 @@ struct tree {
     struct scratch_rows entries;
     struct scratch_array names;
     struct entry_list buckets; /* the entries that are S3 buckets, in ascending order */
-    uint32_t *last_probe;      /* where tree_child() begins its next search */
+    uint32_t *last_probe;      /* entry number at which tree_child() begins its next search */
 };
 
-/* Makes a tree that has only its top directory. */
+/* Initializes `tree` with only a root directory. */
 void tree_init(struct tree *tree, struct scratch *scratch);
 void tree_free(struct tree *tree);
 /* Sets the root directory, which must have no entries yet, to a copy of `like`. */
@@ -99,7 +101,7 @@ static inline bool tree_same_kind(struct tree_attributes a, struct tree_attribut
     return ((a.mode ^ b.mode) & S_IFMT) == 0;
 }
 
-/* The entries of a directory that have not been visited yet. */
+/* A range of entry numbers, [at, end): the children of a directory that remain to be visited. */
 struct tree_range {
     uint32_t at, end;
 };

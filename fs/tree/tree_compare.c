@@ -10,8 +10,8 @@
 struct comparison {
     struct tree_compare_options options;
     struct walker *walkers[2];
-    const struct walk_step *steps[2]; /* NULL: awaited */
-    bool is_same;                     /* so far */
+    const struct walk_step *steps[2]; /* current step of each walk; NULL while it is awaited */
+    bool is_same;                     /* true while no difference has been found */
 };
 
 static bool are_equal(const struct walk_step *a, const struct walk_step *b)

@@ -8,9 +8,9 @@
 struct tree_compare_options {
     struct vfs *vfs[2];
     struct vfs_path top[2];
-    bool (*goes_on)(void *arg); /* runs often; false ends the comparison */
-    /* `is_same` is true only if all entries were read, and are equal. Of the top, which may have
-     * been renamed, only the FILEID, owner and mode count. */
+    bool (*goes_on)(void *arg); /* polled often; returning false aborts the comparison */
+    /* Called with the result. `is_same` is true only if all entries were read and are equal. Of the
+     * root, which may have been renamed, only the FILEID, owner and mode are compared. */
     void (*done)(void *arg, bool is_same);
     void *arg;
 };

@@ -5,8 +5,8 @@
 
 enum {
     AHEAD_VISITS = 32,       /* the read-ahead considers this many upcoming directories */
-    CALLS_MAX = 16,          /* and starts no call beyond this number in progress */
-    HELD_ENTRIES_MAX = 16384 /* or while the walker holds this many entries */
+    CALLS_MAX = 16,          /* the read-ahead starts no call while this many are in flight */
+    HELD_ENTRIES_MAX = 16384 /* the read-ahead pauses while the walker holds this many entries */
 };
 
 struct walker *walker_new(struct vfs *vfs, struct vfs_path top, const struct walk_options *options)

@@ -16,44 +16,47 @@
 struct walker;
 
 struct walk_options {
-    /* Directories have their attributes and a node at any detail. */
+    /* How much to read about each file. Directories always come with attributes and a vfs node. */
     enum vfs_list_detail detail;
-    /* NULL: entries come in the order of the listing. Otherwise they come in name order, so that
-     * paths ascend by path_compare(). A large directory is then sorted in this space, and
-     * walker_next() blocks for its I/O. */
+    /* Scratch space for sorting large directories, or NULL to visit entries in listing order. If
+     * set, entries come in name order, so paths ascend by path_compare(), and walker_next() may
+     * block for the sort's I/O. */
     struct scratch *sort_space;
-    /* Returns false to leave out an entry of the directory at `path`, with everything below it. It
-     * runs ahead of the steps. May be NULL. */
+    /* Filter: returns false to skip `entry` of the directory at `path`, with everything below it.
+     * It is called ahead of the walk's steps. May be NULL. */
     bool (*wants)(void *arg, const char *path, const struct vfs_entry *entry);
-    /* May change each page of vfs_list(), or turn it into a failure. It runs within walker_next(),
-     * and may block. A directory that it adds to the last page may be of another vfs. May be NULL.
-     */
+    /* Hook that may change each page from vfs_list(), or turn it into a failure. It runs within
+     * walker_next(), and may block. A directory that it adds to the last page may belong to another
+     * vfs. May be NULL. */
     void (*edit_page)(void *arg, struct vfs_node *directory, const char *path, struct reply *page);
-    /* Runs whenever a call of the walker has ended. It may use or free the walker. */
+    /* Called whenever a lookup or listing has ended, so that walker_next() can be retried. It may
+     * use or free the walker. */
     void (*wake)(void *arg);
     void *arg;
 };
 
 enum walk_event {
-    WALK_FILE,       /* an entry of any kind but a directory */
+    WALK_FILE,       /* an entry of any type but a directory */
     WALK_ENTER,      /* a directory, before its entries */
-    WALK_LEAVE,      /* the same directory, after them. With a `failure`, entries are missing */
-    WALK_UNREADABLE, /* an entry of which only name and kind are known; see `failure` */
+    WALK_LEAVE,      /* a directory, after its entries; if `failure` is set, some were missed */
+    WALK_UNREADABLE, /* an entry that could not be read; only its name and type are known */
     WALK_END
 };
 
 /* One event of a walk. Valid until the next walker_next(). */
 struct walk_step {
     enum walk_event event;
-    const char *path;              /* below the top, which is "" */
-    unsigned depth;                /* 0: the top */
-    struct vfs_node *parent;       /* NULL for the top */
-    const struct vfs_entry *entry; /* only a directory has a `node`; the top's name is "" */
-    const struct reply *failure;   /* or NULL. -ENOENT: it was removed during the walk */
-    bool begins_page;              /* it is the first entry of a page of its parent */
-    bool is_empty;                 /* WALK_LEAVE: the listing had no entry, wanted or not */
-    /* For the caller, who may store a pointer in *data at WALK_ENTER, and finds it again at
-     * WALK_LEAVE and, as `parent_data`, with each entry of that directory. */
+    const char *path;        /* path relative to the walk's root, which is "" */
+    unsigned depth;          /* levels below the walk's root, which has depth 0 */
+    struct vfs_node *parent; /* directory that contains the entry; NULL for the root */
+    /* The visited entry; `node` is set only for a directory; the root's name is "". */
+    const struct vfs_entry *entry;
+    /* Error in reading the entry, or NULL; -ENOENT if it was removed during the walk. */
+    const struct reply *failure;
+    bool begins_page; /* true for the first entry of each page of the parent's listing */
+    bool is_empty;    /* at WALK_LEAVE, true if the directory had no entries, even filtered ones */
+    /* The caller's pointer for a directory. Store it in *data at WALK_ENTER. It comes back in *data
+     * at WALK_LEAVE, and as `parent_data` with each entry of that directory. */
     void **data, *parent_data;
 };
 

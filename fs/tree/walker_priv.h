@@ -8,37 +8,38 @@
 enum visit_state {
     VISIT_UNRESOLVED, /* the listing gave no node, so the entry must be looked up */
     VISIT_RESOLVING,
-    VISIT_NO_DIRECTORY, /* the lookup has failed, or has found another kind */
+    VISIT_NO_DIRECTORY, /* the lookup failed, or the entry is not a directory */
     VISIT_IDLE,         /* more pages remain, and none has been requested */
     VISIT_LISTING,
-    VISIT_ARRIVED, /* `reply` has a page that has not been taken */
+    VISIT_ARRIVED, /* `reply` holds a listing page that has yet to be processed */
     VISIT_SORTED,  /* the remaining entries are in `sorter` */
-    VISIT_LISTED   /* no page follows `page` */
+    VISIT_LISTED   /* the listing is complete: `page` is its last page */
 };
 
-/* An entry of a page that needs calls: a directory, or one that the listing could not read. */
+/* An entry of a listing page that needs further vfs calls: a directory, or an entry that the
+ * listing could not read. */
 struct branch {
     size_t index;
-    struct visit *visit; /* NULL until the walk or the read-ahead gets there */
+    struct visit *visit; /* state of the entry; NULL until the walk or read-ahead reaches it */
 };
 
-/* The progress of the walk at the top or at a branch. */
+/* The state of looking up and listing one entry: the walk's root, or a struct branch. */
 struct visit {
-    struct list link; /* in walker->dropped */
+    struct list link; /* link in walker->dropped */
     struct walker *walker;
     struct visit *parent;
     enum visit_state state;
-    bool is_dropped;        /* it waits only for the end of its call */
-    struct vfs_entry entry; /* owns its name and its node */
-    struct reply reply;     /* of the last call. A failure stays here */
-    uint64_t cookie;        /* of the next page */
+    bool is_dropped;        /* true if abandoned; the visit is freed when its vfs call ends */
+    struct vfs_entry entry; /* the visited entry; the visit owns its name and node reference */
+    struct reply reply;     /* result of the last lookup or listing; a failure is kept here */
+    uint64_t cookie;        /* vfs_list() cookie of the next page */
     bool has_entries;
-    bool is_skipped; /* see walker_skip() */
+    bool is_skipped; /* true if walker_skip() has skipped the remaining entries */
 
-    struct reply page; /* the entries that are being visited */
+    struct reply page; /* the listing page whose entries are being visited */
     struct branch *branches;
     size_t branch_count, next_entry, next_branch;
-    struct sorter *sorter; /* only for a directory of several pages */
+    struct sorter *sorter; /* external sort by name for a directory of several pages; else NULL */
 
     size_t parent_path_size;
     void *data;
@@ -46,15 +47,15 @@ struct visit {
 
 struct walker {
     struct walk_options options;
-    struct visit *top;     /* NULL after its last step */
+    struct visit *top;     /* visit of the walk's root; NULL after the root's last step */
     struct visit *current; /* the directory that was entered last, or NULL */
-    struct visit *ended;   /* that the last step borrows from */
+    struct visit *ended; /* finished visit that the last step points into; freed at the next step */
     struct list dropped;
-    unsigned calls;      /* in progress */
-    size_t held_entries; /* in the `page` of all visits, and in pages that have arrived */
-    bool may_read_ahead; /* something has changed since the last read-ahead */
+    unsigned calls;      /* number of vfs calls in flight */
+    size_t held_entries; /* number of listed entries that all visits hold in memory */
+    bool may_read_ahead; /* true if the walk has progressed since the last read-ahead */
     bool is_stopped;
-    struct buf path; /* of the last step, with a NUL beyond its size */
+    struct buf path; /* path of the last step, followed by a NUL that `size` omits */
     size_t current_path_size;
     struct walk_step step;
 };
@@ -68,8 +69,9 @@ void visit_free(struct visit *visit);
 void visit_resolve(struct visit *visit, struct vfs *vfs, struct vfs_path path);
 /* Starts the entry's lookup, or the read of its next directory page, if it needs either. */
 void visit_request(struct visit *visit);
-/* Replaces `page`, whose entries have all been visited, by the next one. Returns false if that has
- * not arrived, or if none follows. Only the current directory is sorted across pages. */
+/* Advances a directory's listing: replaces `page`, whose entries have all been visited, by the next
+ * one. Returns false if that has not arrived, or if none follows. Only the current directory is
+ * sorted across pages. */
 bool visit_turn_page(struct visit *visit);
 void visit_drop_page(struct visit *visit);
 
