@@ -23,9 +23,9 @@ struct settings_call {
     bucket_settings_done_fn *done;
     void *arg;
     enum { NEEDS_MARK, NEEDS_CLOCK, NEEDS_NOTHING } progress;
-    bool waits;          /* the last edit stopped for the step that `progress` names */
-    const char *refusal; /* of the last edit */
-    struct buf stored;   /* the new record, while the name is being confirmed */
+    bool waits;          /* true if the last edit stopped to run the step that `progress` names */
+    const char *refusal; /* message that says why the last edit was refused, or NULL */
+    struct buf stored;   /* the new settings record, kept while the bucket's name is confirmed */
 };
 
 bool bucket_is_marked(const struct vfs_node *bucket)
@@ -148,9 +148,9 @@ static void change_on_mark_put(void *arg, int error)
         change_on_marked(call, error);
         return;
     }
-    struct firm *firm = firm_new(call->bucket->vfs->fs);
-    firm_name(firm, inode_key(vfs_inode(call->bucket)), vfs_version(call->bucket));
-    firm_sync(firm, change_on_marked, call);
+    struct firm *batch = firm_new(call->bucket->vfs->fs);
+    firm_name(batch, inode_key(vfs_inode(call->bucket)), vfs_version(call->bucket));
+    firm_sync(batch, change_on_marked, call);
 }
 
 /* Reports success even after an error: the settings are stored, and only the warning about a

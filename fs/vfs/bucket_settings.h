@@ -20,8 +20,8 @@ bool bucket_is_marked(const struct vfs_node *bucket);
 /* Returns the FILEID under which the bucket's settings and versions are stored. */
 struct toystore_op bucket_id(const struct vfs_node *bucket);
 
-/* With an `error`, `why` has the cause in words and `settings` is NULL: unknown is never
- * "unversioned". Everything is borrowed. */
+/* Callback with a bucket's settings. On an `error`, `why` describes it and `settings` is NULL:
+ * never treat that as an unversioned bucket. All pointers are borrowed. */
 typedef void bucket_settings_done_fn(void *arg, int error, const char *why,
                                      const struct bucket_settings *settings);
 /* Changes *settings and returns 0, or returns a negative errno to change nothing. May be called

@@ -11,8 +11,9 @@
 
 struct cleanup_note {
     struct toystore_op file;
-    struct slice key; /* the name that is being removed; empty: any */
-    /* The file's chunks and extent pages, which nothing else lists once its record is deleted. */
+    struct slice key; /* store key of the name that is being removed; empty for any name */
+    /* The file's chunks and extent pages. Once its file record is deleted, only this note lists
+     * them. */
     struct piece_list pieces;
     struct slice record; /* the file record's value, if the pieces are too many to list */
 };

@@ -9,7 +9,8 @@
 #include <stdlib.h>
 
 #define PREFIX "mirror-"
-enum { NUMBER_SIZE = 1 + 8, NUMBERS_SIZE = 3 * NUMBER_SIZE }; /* each with the dash before it */
+/* Lengths of one and of all three hexadecimal numbers in a snapshot name, with leading dashes. */
+enum { NUMBER_SIZE = 1 + 8, NUMBERS_SIZE = 3 * NUMBER_SIZE };
 
 static const char *const state_words[] = {"sending", "sent", "receiving", "received"};
 

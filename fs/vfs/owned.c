@@ -1,4 +1,4 @@
-/* Frees containers together with their contents; see owned.h. */
+/* Helpers for const pointers and copied arrays of extended attributes; see owned.h. */
 #include "vfs/owned.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* Frees containers together with contents that were allocated with malloc(). */
+/* Helpers that free const pointers and copied arrays of extended attributes, and search the
+ * latter. */
 #ifndef TOYSTORE_FS_VFS_OWNED_H
 #define TOYSTORE_FS_VFS_OWNED_H
 
@@ -7,7 +8,7 @@
 
 /* Like free(), for a const pointer, such as those in copies of the structs of vfs.h. */
 void free_const(const void *pointer);
-/* Returns the attribute with this name, or NULL. */
+/* Returns the extended attribute `name` among `xattrs`, or NULL. */
 const struct vfs_xattr *xattrs_find(const struct vfs_xattr *xattrs, size_t count, const char *name);
 void xattrs_free(struct vfs_xattr *xattrs, size_t count);
 #endif

@@ -1,3 +1,4 @@
+/* Writes the headers of tar archives in the pax format; see pax.h. */
 #include "vfs/pax.h"
 
 #include "base/utf8.h"

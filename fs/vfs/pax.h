@@ -12,7 +12,8 @@
 #include <sys/stat.h>
 
 enum { PAX_BLOCK = 512 };
-/* The name of every extended header. Other writers put the name of the member there. */
+/* File names of this writer's pax extended headers and global headers. Other writers put the
+ * member's name into an extended header. */
 #define PAX_HEADER_NAME "PaxHeaders/entry"
 #define PAX_GLOBAL_NAME "PaxHeaders/global"
 
@@ -24,15 +25,16 @@ struct pax_piece {
 /* A member of the archive. All pointers are borrowed. */
 struct pax_entry {
     const char *path;
-    const char *target; /* of a symbolic link, or with `linked` of a hard link */
+    const char *target; /* target of a symbolic link or, if `linked` is set, of a hard link */
     bool linked;
     struct stat attr;
-    const struct pax_piece *pieces; /* NULL unless the file has holes */
+    /* Data ranges of a sparse file; NULL if the file has no holes. */
+    const struct pax_piece *pieces;
     size_t piece_count;
-    struct buf records; /* from pax_xattr(), pax_acl() and pax_comment() */
+    struct buf records; /* extra pax records, from pax_xattr(), pax_acl() and pax_comment() */
 };
 
-/* Appends the record of an extended attribute; `name` is not escaped yet. */
+/* Appends the pax record of an extended attribute. The function escapes `name`. */
 void pax_xattr(struct buf *records, const char *name, struct slice value);
 /* Appends an ACL as text, which GNU tar needs in addition to its extended attribute. */
 void pax_acl(struct buf *records, bool is_default, struct slice text);

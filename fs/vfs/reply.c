@@ -1,4 +1,4 @@
-/* Copies of the results of calls; see reply.h. */
+/* Owned copies of the results of vfs calls; see reply.h. */
 #include "vfs/reply.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The result of a call of the path API, for a caller that uses it after the callback. */
+/* reply: an owned copy of the result of a vfs call, for use after the callback has returned. */
 #ifndef TOYSTORE_FS_VFS_REPLY_H
 #define TOYSTORE_FS_VFS_REPLY_H
 
@@ -10,16 +10,16 @@ struct reply {
     bool done;
     int error;
     char *why;
-    int xattr_error; /* an extended attribute was left out; `text` is its name */
+    int xattr_error; /* error for a skipped extended attribute, whose name is in `text`; or 0 */
     enum toystore_status status;
     struct vfs_node *node;
     struct stat attr;
     struct toystore_op version;
     struct vfs_file *file;
-    char *text; /* readlink */
+    char *text; /* copy of the result's `bytes`, such as a symlink's target */
     uint64_t size, next;
     struct vfs_xattr *xattrs;
-    struct vfs_entry *entries; /* only directories keep their node */
+    struct vfs_entry *entries; /* listed directory entries; only subdirectories keep their `node` */
     size_t count;
 };
 

@@ -1,4 +1,5 @@
-/* Translates a simple request into calls of a vfs of its own, and the result back into a status. */
+/* Carries out a path-based put or delete with a temporary vfs, and translates the result into a
+ * status; see simple.h. */
 #include "vfs/simple.h"
 #include "vfs/vfs_priv.h"
 

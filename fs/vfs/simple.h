@@ -1,5 +1,5 @@
-/* CoordinatePut, CoordinateDelete and the simple calls of the embedding API, for the cases that the
- * node hands to the file layer (core/ask/raw_delegate.c). */
+/* Carries out the path-based puts and deletes (CoordinatePut, CoordinateDelete and the embedding
+ * API's simple calls) that a node hands to the file layer (core/ask/raw_delegate.c). */
 #ifndef TOYSTORE_FS_TRANSFER_SIMPLE_H
 #define TOYSTORE_FS_TRANSFER_SIMPLE_H
 

@@ -1,4 +1,5 @@
-/* trusted_clock: the time by which object locks end and lifecycle rules delete (PROTOCOL 24).
+/* trusted_clock: the time by which object locks end and lifecycle rules delete
+ * (protocol/buckets.md#the-trusted-clock).
  *
  * One internal record holds a time that has certainly passed. It starts at the wall clock, and from
  * then on advances only by the time that running nodes and mounts measure with their monotonic
@@ -15,29 +16,34 @@
 #define KEY_TRUSTED_CLOCK ".toystore/config/clock"
 
 enum {
-    TRUSTED_CLOCK_TICK_S = 10,   /* between two advances of the record */
-    TRUSTED_CLOCK_GRACE_S = 60,  /* a wall clock that is at most this far from it is believed */
-    TRUSTED_CLOCK_DOUBT_S = 900, /* a larger difference needs an administrator */
+    TRUSTED_CLOCK_TICK_S = 10, /* interval at which the stored trusted time is advanced */
+    /* A wall clock within this distance of the stored time is trusted. */
+    TRUSTED_CLOCK_GRACE_S = 60,
+    /* A wall clock further off needs an administrator's confirmation. */
+    TRUSTED_CLOCK_DOUBT_S = 900,
     TRUSTED_CLOCK_SETBACKS_MAX = 8
 };
 
-/* A range of times that a slow wall clock has shown, and its lag. Files may carry these times. */
+/* A range of times shown by a wall clock that was behind, and its lag. Files may have timestamps in
+ * this range. */
 struct clock_setback {
     int64_t from_ns, to_ns, behind_ns;
 };
 
-/* All times are since the epoch. */
+/* The stored record of the trusted clock. Times are nanoseconds since the Unix epoch. */
 struct clock_record {
     int64_t passed_ns;
-    uint64_t confirmations; /* of the time; each one resets every process's clock_estimate */
+    /* Number of times that an administrator has confirmed the time. Each confirmation resets every
+     * process's clock_estimate. */
+    uint64_t confirmations;
     struct clock_setback setbacks[TRUSTED_CLOCK_SETBACKS_MAX];
     size_t setback_count;
 };
 
 struct trusted_time {
-    /* The lower bound of the current time. Locks end, and objects expire, only by this bound. */
+    /* Lower bound of the current time. Object locks end, and objects expire, only by this bound. */
     int64_t earliest_ns;
-    /* The upper bound. Count a new retention period from here, and date versions by it. */
+    /* Upper bound of the current time. New retention periods and versions are dated by it. */
     int64_t latest_ns;
     struct clock_record record;
 };
@@ -53,7 +59,7 @@ int64_t trusted_time_of_stamp(const struct trusted_time *time, int64_t stamp_ns)
 /* One process's estimate of the trusted time, by its monotonic clock. All zeroes: none yet. */
 struct clock_estimate {
     int64_t passed_ns;
-    uint64_t at_ns; /* monotonic */
+    uint64_t at_ns; /* monotonic time at which `passed_ns` was valid */
     uint64_t confirmations;
 };
 /* Advances this process's `estimate` of the trusted time to the monotonic time `now_ns`, and merges
@@ -65,7 +71,8 @@ void clock_record_confirm(struct clock_record *record, int64_t wall_ns);
 
 /* ---- the record (trusted_clock.c) ---- */
 
-/* With an `error`, `why` has the cause in words and `time` is NULL; treat no lock as ended. */
+/* Callback with the trusted time. On an `error`, `why` describes it and `time` is NULL; the caller
+ * must then treat every object lock as still in force. */
 typedef void trusted_clock_done_fn(void *arg, int error, const char *why,
                                    const struct trusted_time *time);
 /* Reads the cluster's trusted time, by which object locks and lifecycle rules expire. `face` must

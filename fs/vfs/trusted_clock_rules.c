@@ -1,5 +1,6 @@
-/* The rules and the format of the trusted clock; see trusted_clock.h and PROTOCOL 24. The record is
- * a MessagePack array of integers: the time, the confirmations, and three for each setback. */
+/* The rules and the format of the trusted clock; see trusted_clock.h and
+ * protocol/buckets.md#the-trusted-clock. The record is a MessagePack array of integers: the time,
+ * the confirmations, and three for each setback. */
 #include "vfs/trusted_clock.h"
 
 #include "wire/cursor.h"

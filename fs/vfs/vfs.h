@@ -20,7 +20,7 @@
 #include <sys/stat.h>
 
 struct vfs;
-struct vfs_node; /* a file of any kind that a path led to; counted references */
+struct vfs_node; /* a reference-counted file of any type, found by a lookup */
 struct vfs_file; /* a regular file that is open, either for reading or for writing */
 
 /* ---- paths ---- */
@@ -38,7 +38,7 @@ enum {
  * every absolute link, is -EXDEV. Empty components and "." are skipped, so NULL, "" and "/" mean
  * `at` itself, which may then be of any kind. ".toystore" in the root is -EPERM. */
 struct vfs_path {
-    struct vfs_node *at; /* NULL: the root of the store */
+    struct vfs_node *at; /* directory at which resolution starts; NULL for the store's root */
     const char *text;
     unsigned flags;
 };
@@ -46,27 +46,29 @@ struct vfs_path {
 /* ---- results: borrowed until `done` returns ---- */
 
 struct vfs_xattr {
-    const char *name; /* ACLs are system.posix_acl_access and _default, as in store/acl.h */
+    const char *name; /* full name; ACLs are system.posix_acl_access and _default (store/acl.h) */
     struct slice value;
 };
 
-/* Two entries with equal identities have the same contents and attributes. */
+/* Identifies one version of a file. Two entries with equal identities have the same contents and
+ * attributes. */
 struct vfs_identity {
-    struct toystore_op file;    /* FILEID */
-    struct toystore_op version; /* as in struct vfs_result */
-    uint32_t content_version;   /* rules/content_version.h */
-    bool has_record;            /* only then are other names with this FILEID hard links */
+    struct toystore_op file;    /* FILEID: the file's unique id, which survives renames */
+    struct toystore_op version; /* changes with the file's contents, attributes and links */
+    uint32_t content_version;   /* counter that only writes advance (rules/content_version.h) */
+    /* True if the file has a file record; only then are names with its FILEID hard links. */
+    bool has_record;
 };
 
 struct vfs_entry {
     const char *name;
-    uint64_t cookie;       /* `after` for a listing that continues behind this entry */
-    int error;             /* the entry exists but could not be read: only its kind is known */
-    struct stat attr;      /* as stat(2) on a mount; with VFS_LIST_NAMES only kind and st_ino */
-    struct vfs_node *node; /* NULL with an error or VFS_LIST_NAMES */
-    bool siblings;         /* a network partition left several versions */
-    /* Not set with an error. VFS_LIST_NAMES gives only the `version`, and only of an entry that has
-     * no file record and is no directory. */
+    uint64_t cookie; /* pass as `after` to vfs_list() to continue after this entry */
+    int error; /* negative errno if the entry could not be read; only its type is then known */
+    struct stat attr; /* attributes as from stat(2); with VFS_LIST_NAMES only type and st_ino */
+    struct vfs_node *node; /* the entry's vfs node; NULL with an error or VFS_LIST_NAMES */
+    bool siblings;         /* true if a network partition has left conflicting versions */
+    /* FILEID and version of the entry; not set with an error. VFS_LIST_NAMES gives only the
+     * `version`, and only of an entry that has no file record and is no directory. */
     struct vfs_identity identity;
 };
 
@@ -74,28 +76,31 @@ struct vfs_result {
     /* 0 or a negative errno, as from the system call. Only a quorum's answer gives -ENOENT.
      * -ETIMEDOUT: a change may still take effect. -ECANCELED: `if_version` did not match. */
     int error;
-    const char *why;             /* with an error: the cause in words, never NULL or empty */
-    enum toystore_status status; /* the store's failure behind the error; OK if there was none */
-    bool sloppy;                 /* read, or stored, without a quorum */
+    const char *why; /* description of the error, never NULL or empty if `error` is set */
+    enum toystore_status status; /* store status that caused the error; TOYSTORE_OK if none did */
+    bool sloppy;                 /* true if the call read or wrote without a quorum */
 
     /* The file that was found, opened, created or changed. */
     struct vfs_node *node;
     struct stat attr;
-    struct toystore_op version; /* changes with contents, attributes and links; may be none */
+    /* The file's version, which changes with contents, attributes and links; may be zero. */
+    struct toystore_op version;
     bool siblings;
-    bool created; /* the name did not exist before */
+    bool created; /* true if the call created a name that did not exist before */
     /* The first extended attribute that was left out because the store cannot hold it (unknown
      * namespace, too large). All else was done. An ACL is never left out: that is an error. */
     const char *xattr_skipped;
     int xattr_error;
 
-    struct vfs_file *file; /* open, create: the caller owns it */
-    struct slice bytes;    /* readlink: the target; resolve, open: the key. A NUL follows */
-    uint64_t size;         /* read: bytes read; seek: the offset */
+    struct vfs_file *file; /* file from vfs_open() or vfs_create(); the caller owns it */
+    /* NUL-terminated output: the target from vfs_readlink(), or the store key from vfs_resolve()
+     * and vfs_open(). */
+    struct slice bytes;
+    uint64_t size; /* bytes read by vfs_read(), or the offset found by vfs_seek() */
     const struct vfs_entry *entries;
     const struct vfs_xattr *xattrs;
-    size_t count;  /* of entries or xattrs */
-    uint64_t next; /* list: `after` for the next page; 0 at the end */
+    size_t count;  /* number of elements in `entries` or `xattrs` */
+    uint64_t next; /* `after` cookie for the next page of vfs_list(); 0 at the end */
 };
 
 typedef void vfs_done_fn(void *arg, const struct vfs_result *result);
@@ -104,18 +109,19 @@ typedef void vfs_done_fn(void *arg, const struct vfs_result *result);
 
 enum vfs_quotas {
     VFS_QUOTAS_COUNT,  /* changes count against quotas, but are never refused */
-    VFS_QUOTAS_ENFORCE /* -EDQUOT, as on a mount */
+    VFS_QUOTAS_ENFORCE /* changes beyond a quota fail with -EDQUOT, as on a mount */
 };
 
 struct vfs_config {
     struct store_face face;
-    bool snapshot; /* the face shows a snapshot */
+    bool snapshot; /* true if `face` reads a snapshot, so the vfs is read-only */
     enum vfs_quotas quotas;
     /* Limits the wait for a quorum, except while a large file is open: a long transfer should
      * survive the restart of a node, as on a mount. 0: always as on a mount. */
     unsigned timeout_ms;
-    bool durable; /* a change is on disk when its call succeeds */
-    int strict;   /* these two as in struct toystore_request, for every request */
+    bool durable; /* true if every change must be on disk before its call succeeds */
+    /* Quorum settings for every request: `strict` and `w` as in struct toystore_request. */
+    int strict;
     unsigned w;
 };
 
@@ -198,10 +204,11 @@ enum {
     VFS_SET_GID = 4,
     VFS_SET_ATIME = 8,
     VFS_SET_MTIME = 16,
-    VFS_SET_SIZE = 32,          /* vfs_commit() only: lets a file end with a hole */
-    VFS_SET_XATTRS = 64,        /* exactly these: all others are removed, inherited ACLs too */
-    VFS_SET_XATTRS_BELOW = 128, /* likewise, among the names that start with `xattr_prefix` */
-    VFS_SET_LIKE_PARENT = 256   /* vfs_make() only: owner, mode and ACL follow the directory */
+    VFS_SET_SIZE = 32,   /* vfs_commit() only: lets a file end with a hole */
+    VFS_SET_XATTRS = 64, /* set exactly the given xattrs; remove all others, inherited ACLs too */
+    /* Like VFS_SET_XATTRS, only for names that start with `xattr_prefix`. */
+    VFS_SET_XATTRS_BELOW = 128,
+    VFS_SET_LIKE_PARENT = 256 /* vfs_make() only: owner, mode and ACL follow the directory */
 };
 
 /* Attributes to set, selected by the VFS_SET_ bits in `set`. They are applied in an order in which
@@ -215,9 +222,9 @@ struct vfs_attributes {
     const char *xattr_prefix;
 };
 
-/* What happens if the name exists. */
+/* How a call that creates a name treats an existing one. */
 enum vfs_existing {
-    VFS_EXCLUSIVE, /* -EEXIST */
+    VFS_EXCLUSIVE, /* fail with -EEXIST if the name exists */
     /* A new file takes the name, as by rename(2); other hard links keep the old file. The old file
      * stays until the new one is complete. An empty directory is replaced too; any other is
      * -ENOTEMPTY, except that vfs_make() of a directory keeps it and sets its attributes. */
@@ -227,9 +234,9 @@ enum vfs_existing {
     VFS_OVERWRITE
 };
 
-/* Preconditions. The zero value has none. */
+/* Preconditions of a write or removal. A zeroed struct imposes none. */
 struct vfs_condition {
-    bool exists;                   /* else -ECANCELED */
+    bool exists;                   /* true to fail with -ECANCELED unless the file exists */
     struct toystore_op if_version; /* the file must have this version when the change is made */
 };
 
@@ -276,14 +283,15 @@ void vfs_set(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes 
 void vfs_set_default_access(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 
 enum vfs_removal {
-    VFS_UNLINK, /* a directory is -EISDIR */
-    VFS_RMDIR,  /* anything else is -ENOTDIR */
-    VFS_REMOVE, /* as remove(3): an empty directory too */
+    VFS_UNLINK, /* remove a non-directory; a directory gives -EISDIR */
+    VFS_RMDIR,  /* remove an empty directory; any other type gives -ENOTDIR */
+    VFS_REMOVE, /* remove a file or an empty directory, as remove(3) does */
     /* Like VFS_UNLINK, whose `if_version` can miss a concurrent write to a file record. This one
      * cannot, but may change the file's version even if it fails. */
     VFS_UNLINK_UNWRITTEN
 };
-/* Removes the name with all of its siblings. `condition` may be NULL. */
+/* Removes the name at `path`, with all its conflicting versions (siblings). `condition` may be
+ * NULL. */
 void vfs_remove(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
                 const struct vfs_condition *condition, vfs_done_fn *done, void *arg);
 

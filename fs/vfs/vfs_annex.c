@@ -12,12 +12,13 @@ struct annex_call {
     struct vfs_call call;
     enum annex_kind kind;
     enum vfs_missing missing;
-    struct vfs_node *owner; /* borrowed: path.at, or an ancestor of call.dir */
-    struct vfs_node *annex; /* a reference: the last one that was found */
-    bool was_put;           /* this call has tried to make the annex of `owner` */
-    bool stays;             /* vfs_annex_prune() */
+    /* Directory that owns the annex: path.at or an ancestor of call.dir; borrowed. */
+    struct vfs_node *owner;
+    struct vfs_node *annex; /* reference to the last annex directory that was found */
+    bool was_put;           /* true if this call has tried to create the annex of `owner` */
+    bool stays;             /* true to keep the annex directory itself, as vfs_annex_prune() does */
     vfs_step_fn *found;
-    struct buf place; /* see vfs_annex_for() */
+    struct buf place; /* path from the bucket's annex, which vfs_annex_for() returns */
 };
 
 static struct annex_call *annex_of(struct vfs_call *call)

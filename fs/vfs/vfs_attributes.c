@@ -34,11 +34,11 @@ struct applying {
     struct vfs_call *call;
     struct fs *fs;
     struct vfs_node *node;
-    struct vfs_file *file; /* may be NULL */
+    struct vfs_file *file; /* open file of `node`, or NULL */
     struct vfs_attributes attributes;
-    struct slice names; /* of existing extended attributes that are still to be visited */
-    bool had_acl;       /* an access ACL was among them */
-    size_t index;       /* of the next extended attribute to set */
+    struct slice names; /* names of existing extended attributes yet to be checked for removal */
+    bool had_acl;       /* true if the file had an access ACL */
+    size_t index;       /* index of the next extended attribute to set */
     vfs_report_fn *done;
 };
 

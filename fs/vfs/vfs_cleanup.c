@@ -6,7 +6,8 @@
 #include "fs/core/chunks/record_pieces.h"
 #include "vfs/vfs_priv.h"
 
-enum { LISTED_BYTES_MAX = 16 << 20 }; /* the note of a larger file has its record instead */
+/* The cleanup note of a file larger than this holds its file record instead of a list of chunks. */
+enum { LISTED_BYTES_MAX = 16 << 20 };
 
 struct note_call {
     struct vfs_call call;

@@ -5,7 +5,8 @@
 #include "vfs/vfs_priv.h"
 
 struct commit_call {
-    struct vfs_place_call place; /* without attributes: they are applied before the link */
+    /* State for linking the file into place; its attributes are unused. */
+    struct vfs_place_call place;
     struct vfs_file *file;
     struct vfs_attributes attributes;
 };

@@ -6,7 +6,7 @@ struct copy_call {
     struct vfs_write_call target;
     struct vfs_file *from;
     uint64_t from_offset, size;
-    uint64_t stored_before; /* in the target */
+    uint64_t stored_before; /* bytes stored in the target file before this copy */
 };
 
 static void copy_on_copied(void *arg, const struct fs_answer *answer)

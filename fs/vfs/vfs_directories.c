@@ -137,14 +137,14 @@ static void confirm_on_synced(void *arg, int error)
 
 static void confirm_sync(struct confirmation *confirmation)
 {
-    struct firm *firm = firm_new(confirmation->call->vfs->fs);
+    struct firm *batch = firm_new(confirmation->call->vfs->fs);
     for (struct vfs_node *dir = confirmation->first; dir->parent; dir = dir->parent) {
         uint64_t id;
         const uint64_t *slot = synced_slot(dir, &id);
         if (*slot != id)
-            firm_name(firm, inode_key(vfs_inode(dir)), (struct toystore_op){0});
+            firm_name(batch, inode_key(vfs_inode(dir)), (struct toystore_op){0});
     }
-    firm_sync(firm, confirm_on_synced, confirmation);
+    firm_sync(batch, confirm_on_synced, confirmation);
 }
 
 static void confirm_read(struct confirmation *confirmation);
@@ -211,7 +211,7 @@ struct pruning {
     const char *mark;
     struct vfs_node *at, *stop;
     void (*end)(const struct pruning *pruning, int error);
-    vfs_report_fn *done; /* of vfs_leave_dead() */
+    vfs_report_fn *done; /* callback of vfs_leave_dead(), or NULL */
     enum prune_scope scope;
 };
 

@@ -29,7 +29,8 @@ int vfs_extent_at(struct vfs_file *file, uint64_t offset, struct vfs_extent *ret
 struct extents_call {
     struct vfs_call call;
     struct vfs_file *file;
-    struct file_range range; /* whose pages are wanted besides the missed ones */
+    /* Byte range whose extent pages to fetch, besides those already missed. */
+    struct file_range range;
 };
 
 static void extents_continue(void *arg, int error)

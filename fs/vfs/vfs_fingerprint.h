@@ -23,9 +23,8 @@ struct hash128 vfs_content_stamp(const struct vfs_result *inspected);
 /* Returns the origin of a file that is open for reading. It is none for a file of up to
  * VFS_SMALL_MAX bytes, and before protocol version 7. */
 uint64_t vfs_origin(const struct vfs_file *file);
-/* Makes vfs_commit() store `origin`. The caller guarantees that the contents are those of that
- * file.
- */
+/* Makes vfs_commit() store `origin`, from vfs_origin() of another file. The caller guarantees that
+ * both files have the same contents. */
 void vfs_set_origin(struct vfs_file *file, uint64_t origin);
 
 struct file_record;

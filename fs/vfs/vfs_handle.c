@@ -8,7 +8,7 @@
 struct handle_call {
     struct vfs_call call;
     struct toystore_op file;
-    unsigned how; /* of vfs_locate(): FIND_ flags */
+    unsigned how; /* FIND_ flags for the search of vfs_locate() */
 };
 
 void vfs_handle_of(const struct vfs_node *node, struct buf *out)

@@ -17,35 +17,41 @@
 /* Returns an empty file without a name, for vfs_write() and vfs_install(). */
 struct vfs_file *vfs_stage(struct vfs *vfs);
 
-/* Says where a staged or edited file will be installed, so that its data gets the storage class of
- * that place. The path need not exist. Call before the first write. */
+/* Sets the path at which a staged or edited file will be installed, so that its data gets the
+ * storage class of that place. The path need not exist. Call before the first write. */
 void vfs_set_destination(struct vfs_file *file, struct vfs_path path);
 
-/* Says that a staged or edited file gets data from `original`, a result of vfs_inspect(). As a new
- * file it then gives its group and others no permission that the original withholds. */
+/* Declares that a staged or edited file gets data from `original`, a result of vfs_inspect(). As a
+ * new file it then gives its group and others no permission that the original withholds. */
 void vfs_limit_access(struct vfs_file *file, const struct vfs_result *original);
 
-/* The file inherits nothing, neither from its directory nor from a file that it replaces. */
+/* Flags that set all attributes of an installed file, so that it inherits nothing from its
+ * directory or from a file that it replaces. */
 enum {
     VFS_SET_EXACTLY = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_MTIME | VFS_SET_XATTRS
 };
 
 /* How an installation counts against quotas. */
 enum vfs_charge {
-    VFS_CHARGE_REPLACES, /* it must fit in place of the file that it replaces */
-    VFS_CHARGE_ADDS,     /* it must fit beside that file, whose version is kept */
-    VFS_CHARGE_NOTHING   /* it is a clone of a version that counts already */
+    /* The new file must fit the quota once the file that it replaces is freed. */
+    VFS_CHARGE_REPLACES,
+    VFS_CHARGE_ADDS, /* the new file must fit the quota in addition to the old one, which is kept */
+    VFS_CHARGE_NOTHING /* no charge: the file is a clone of a version that is already counted */
 };
 
 struct vfs_placement {
-    const char *mark;              /* of implicit directories; a string constant */
-    bool exclusive;                /* -EEXIST if the name exists */
-    bool is_new_name;              /* it was never used, so the first try need not read it */
-    struct toystore_op if_version; /* -ECANCELED unless the name has this version; none: any */
-    /* Only VFS_SET_MTIME and VFS_SET_XATTRS_BELOW are allowed, or for a file VFS_SET_EXACTLY. */
+    const char *mark; /* name of the xattr that marks auto-created directories; a string constant */
+    bool exclusive;   /* true to fail with -EEXIST if the name exists */
+    bool is_new_name; /* true if the name was never used, so the first try need not read it */
+    /* Version that the name must have, else -ECANCELED; zero for any. */
+    struct toystore_op if_version;
+    /* Attributes to set. Only VFS_SET_MTIME and VFS_SET_XATTRS_BELOW are allowed, or for a file
+     * VFS_SET_EXACTLY. */
     struct vfs_attributes attributes;
     enum vfs_charge charge;
-    uint64_t twin; /* the entry's twin number (rules/annex.h); 0: none */
+    /* Number shared by two copies of an S3 version, so that usage counts them once (rules/annex.h);
+     * 0 for none. */
+    uint64_t twin;
 };
 
 /* Gives a staged file its name, or an edited file (below) one more name.
@@ -72,7 +78,7 @@ void vfs_install_directory(struct vfs *vfs, struct vfs_path path,
  * -EDQUOT if so. */
 void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                      void *arg);
-/* Likewise, for an installation with VFS_CHARGE_ADDS. */
+/* Like vfs_check_quota(), but the file that is replaced keeps counting (VFS_CHARGE_ADDS). */
 void vfs_check_quota_beside(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                             void *arg);
 /* Removes the directories of the path that have `mark` and are empty, deepest first, but not the
@@ -101,11 +107,13 @@ void vfs_edit(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *ar
 struct vfs_range {
     uint64_t offset, size;
 };
-void vfs_punch(struct vfs_file *file, struct vfs_range range); /* makes a hole */
-uint64_t vfs_stored(const struct vfs_file *file);              /* bytes outside holes */
-/* Replaces the contents by the concatenation of these ranges of them. No data is read or copied.
- * Call vfs_load_extents() first. The publication fails with -EAGAIN if the file has changed since
- * it was opened. */
+/* Turns `range` of an edited file into a hole. */
+void vfs_punch(struct vfs_file *file, struct vfs_range range);
+/* Returns the number of the file's bytes that are not in holes. */
+uint64_t vfs_stored(const struct vfs_file *file);
+/* Replaces the contents of an edited file by the concatenation of its `ranges`. No data is read or
+ * copied. Call vfs_load_extents() first. The publication fails with -EAGAIN if the file has changed
+ * since it was opened. */
 void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t count);
 /* Publishes the changes durably, on top of those of other clients, and closes the file. -ECANCELED:
  * the file was removed, or has lost the extended attribute `mark`, a string constant. */

@@ -6,10 +6,12 @@
 
 struct vfs_install_call {
     struct vfs_call call;
-    struct vfs_placement placement; /* with a copy of its attributes */
+    /* The caller's options, with a private copy of the attributes. */
+    struct vfs_placement placement;
     unsigned races, mkdir_races;
-    struct vfs_node *changed; /* the highest directory in which this try has created one; or NULL */
-    vfs_report_fn *made;      /* of vfs_make_marked() */
+    /* Highest directory in which this try has created a subdirectory, or NULL. */
+    struct vfs_node *changed;
+    vfs_report_fn *made; /* callback of vfs_make_marked() */
 };
 
 static inline struct vfs_install_call *vfs_install_call_of(struct vfs_call *call)
@@ -28,7 +30,8 @@ struct toystore_attributes vfs_inherit(const struct vfs_node *dir, mode_t kind,
 /* Creates call.name in call.dir as a directory with the placement's mark. Reports 0 if the name
  * exists now. If call.dir is known to be removed, reports as vfs_leave_dead() does. */
 void vfs_make_marked(struct vfs_install_call *install, vfs_report_fn *done);
-/* `dead` is a directory that is gone; it is NULL if there is none, and with an error. */
+/* Callback of vfs_confirm(). `dead` is a directory on the path that was removed; it is NULL if all
+ * exist, and with an error. */
 typedef void vfs_confirmed_fn(struct vfs_call *call, int error, struct vfs_node *dead);
 /* Checks that `dir` and its ancestors exist and are durable, and stops their removal if it has
  * begun. Entries that existed in `dir` before this call are then reachable until they are
@@ -51,7 +54,8 @@ void vfs_install_call_release(struct vfs_call *call);
  * else those inherited from call.dir, and then the placement's; see vfs_install(). */
 int vfs_take_attributes(const struct vfs_install_call *install, struct vfs_file *file,
                         const struct seen *target);
-uint64_t vfs_stored_by(const struct seen *seen); /* bytes that count against quotas */
+/* Returns the bytes that the entry `seen` counts against quotas. */
+uint64_t vfs_stored_by(const struct seen *seen);
 int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uint64_t size);
 
 /* ---- vfs_expendable.c ---- */
@@ -60,8 +64,9 @@ int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uin
 
 /* Reads the lists of quotas and of storage classes again. */
 void vfs_read_directory_lists(struct vfs_call *call, vfs_report_fn *done);
-/* Judges the version `seen` of the directory `node` by those lists. `mark` names the attribute that
- * may have a value from vfs_mark_of_deleted(), or is NULL. */
+/* Returns true if the directory `node`, in the version `seen`, can be removed without losing a
+ * quota, storage class or attributes. Call vfs_read_directory_lists() first. `mark` names the
+ * attribute that may have a value from vfs_mark_of_deleted(), or is NULL. */
 bool vfs_is_expendable(const struct vfs_node *node, const struct seen *seen, const char *mark);
 
 #endif

@@ -220,9 +220,9 @@ static void install_on_published(void *arg, int error)
     struct file_key key;
     file_record_key(&key, &content->file);
     firm_stands(install->fs, file_key_slice(&key), content->base.record_op);
-    struct firm *firm = firm_new(install->fs);
-    firm_whole(firm, &content->file, content->base.record_op, &content->base.image.extents);
-    firm_sync(firm, install_on_synced, install);
+    struct firm *batch = firm_new(install->fs);
+    firm_whole(batch, &content->file, content->base.record_op, &content->base.image.extents);
+    firm_sync(batch, install_on_synced, install);
 }
 
 void install_record(struct install *install)

@@ -9,15 +9,16 @@ struct install {
     uint8_t state;
     struct fs *fs;
     struct vfs_file *file;
-    int error; /* in END */
+    int error; /* final result, set on entering the END state */
 
-    /* Of the current try. */
-    struct seen target;     /* the name's entry; kind TOMBSTONE: none */
-    struct toystore_op put; /* the version of our entry */
-    uint64_t record_ns;     /* when RECORD began */
-    struct vfs_node *dead;  /* borrowed: the directory or an ancestor, if it has been removed */
-    bool is_synced;         /* the file's record and all that it names are durable */
-    bool is_confirmed;      /* vfs_confirm() has ended while the name had an entry */
+    /* The remaining fields describe the current try. */
+    struct seen target;     /* directory entry that the name has now; kind TOMBSTONE if none */
+    struct toystore_op put; /* op id (version) of the entry that this call has put */
+    uint64_t record_ns;     /* monotonic time at which the RECORD state began */
+    /* Target directory or ancestor that was found removed, or NULL; borrowed. */
+    struct vfs_node *dead;
+    bool is_synced;    /* true once the file record and all data that it refers to are durable */
+    bool is_confirmed; /* true if vfs_confirm() checked the ancestors while the name had an entry */
 };
 
 /*   WALK      resolves the path, as far as its directories exist

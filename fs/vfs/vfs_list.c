@@ -27,9 +27,9 @@ struct page {
     struct vfs_entry entries[VFS_LIST_MAX];
     size_t count;
     bool full;
-    struct entry_lookup *lookups; /* in the order in which they are made */
+    struct entry_lookup *lookups; /* lookups of the page's entries, in the order they start */
     size_t lookup_count, started, pending;
-    bool looping; /* list_lookups() is on the stack */
+    bool looping; /* true while list_lookups() is on the stack */
 };
 
 static struct page *page_of(struct vfs_call *call)

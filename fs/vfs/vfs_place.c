@@ -149,7 +149,7 @@ static void finish_with_made(struct vfs_call *call, int outcome)
 
 struct make_call {
     struct vfs_place_call place;
-    const char *target; /* of a symbolic link */
+    const char *target; /* target of the symbolic link to create; else "" */
 };
 
 static void make_entry(struct vfs_place_call *place, const char *name, fs_done_fn *done)
@@ -235,7 +235,7 @@ void vfs_make(struct vfs *vfs, struct vfs_path path, const struct vfs_attributes
 
 struct link_call {
     struct vfs_place_call place;
-    struct list link; /* in vfs->links, from its first walk on */
+    struct list link; /* link in vfs->links, once the new name's path is resolved */
 };
 
 /* Returns the call whose turn it is to link `file`, or NULL. */

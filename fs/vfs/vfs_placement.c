@@ -1,5 +1,5 @@
-/* What an installation (vfs_install.h) decides before it puts an entry: the new file's attributes,
- * and whether quotas admit it. Also the installation of a directory. */
+/* Decides an installed file's attributes (vfs_install.h), and whether quotas admit it. Also
+ * installs directories. */
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"

@@ -1,4 +1,4 @@
-/* Internals shared by the vfs*.c files. */
+/* Internals shared by the vfs*.c files: the state of a vfs, its nodes, open files and calls. */
 #ifndef TOYSTORE_FS_TRANSFER_VFS_PRIV_H
 #define TOYSTORE_FS_TRANSFER_VFS_PRIV_H
 
@@ -8,9 +8,10 @@
 #include "vfs/vfs_install.h"
 
 enum {
-    VFS_CHANGED_MAX = 64, /* directories kept referenced until their times are stored */
-    VFS_SYNCED_MAX = 256, /* directories remembered as durable */
-    VFS_TRIES_MAX = 16,   /* of a call that races with other clients */
+    /* Most changed directories kept referenced, to batch their time updates. */
+    VFS_CHANGED_MAX = 64,
+    VFS_SYNCED_MAX = 256, /* size of the cache of directories known to be durable */
+    VFS_TRIES_MAX = 16,   /* most tries of a call that loses races with other clients */
     VFS_PIECE_SIZE = 512 * 1024,
     VFS_WHY_SIZE = 320
 };
@@ -18,14 +19,15 @@ enum {
 /* Holds one lookup count of an inode. Like a dentry, it keeps its parent: quotas and the revival of
  * a removed directory need all ancestors. */
 struct vfs_node {
-    struct list link; /* in vfs->nodes */
+    struct list link; /* link in vfs->nodes */
     struct vfs *vfs;
     struct vfs_node *parent;
     uint64_t id;
     unsigned refs;
 };
 
-/* Counts of noteworthy answers from the store. A call compares them with those at its start. */
+/* Counters of failed store requests, and of reads and puts without a quorum. A call compares them
+ * with their values at its start. */
 struct vfs_marks {
     uint64_t failures, sloppy_reads, sloppy_puts;
 };
@@ -35,60 +37,68 @@ struct vfs {
     struct fs *fs;
     struct vfs_node root;
     struct list nodes;
-    struct list links; /* the calls of vfs_link() that have or await their turn; see vfs_place.c */
-    struct vfs_node *changed[VFS_CHANGED_MAX]; /* a ring */
+    /* Running vfs_link() calls, queued so that each file gets one link at a time. */
+    struct list links;
+    /* Ring of recently changed directories, kept referenced to batch their time updates. */
+    struct vfs_node *changed[VFS_CHANGED_MAX];
     size_t changed_next;
-    uint64_t synced[VFS_SYNCED_MAX]; /* see vfs_confirm() */
-    uint32_t listings;               /* gives each listing a caller id of its own */
-    bool root_has_no_record;         /* when it was last read */
-    unsigned starting;               /* API functions on the stack; no callback runs inside one */
-    bool skips_prefetch;             /* see vfs_allow_prefetch() */
+    /* Hash cache of directories that vfs_confirm() has made durable. */
+    uint64_t synced[VFS_SYNCED_MAX];
+    uint32_t listings;       /* counter that gives each listing a caller id of its own */
+    bool root_has_no_record; /* true if the root directory had no stored record when last read */
+    /* Number of API functions on the stack; callbacks are deferred while it is nonzero. */
+    unsigned starting;
+    bool skips_prefetch; /* true if vfs_allow_prefetch() has turned entry prefetch off */
     unsigned large_files;
-    unsigned timeout_ms; /* in force now */
+    unsigned timeout_ms; /* current limit on waiting for a quorum; 0 for no extra limit */
 
     struct vfs_marks marks;
-    enum toystore_status failure; /* the most recent one */
+    enum toystore_status failure; /* status of the most recent failed store request */
     char failure_text[VFS_WHY_SIZE / 2];
 
     void (*freed)(void *arg);
     void *freed_arg;
 };
 
-/* What a staged or edited file must clean up in its file record. vfs_install() changes it. */
+/* The cleanup that a staged or edited file owes its file record. vfs_install() updates it. */
 enum record_claim {
-    RECORD_NONE,        /* nothing: no installation has written a record */
-    RECORD_OURS,        /* no entry can refer to the record, so vfs_close() deletes it */
-    RECORD_NAME_UNUSED, /* beside its other names, it may list one that was not put */
-    RECORD_MAY_BE_NAMED /* nothing: an entry refers to the record, or may still appear */
+    RECORD_NONE, /* no cleanup: no installation has written a file record */
+    RECORD_OURS, /* no entry can refer to the record, so vfs_close() deletes it */
+    /* The record may list a name whose entry was never put, which must be dropped. */
+    RECORD_NAME_UNUSED,
+    /* No cleanup: a directory entry refers to the record, or may still appear. */
+    RECORD_MAY_BE_NAMED
 };
 
 struct vfs_file {
     struct vfs *vfs;
     struct vfs_node *node;
     uint64_t handle;
-    struct toystore_op version;   /* that is being read */
-    bool large;                   /* counted in vfs->large_files */
-    struct content_access access; /* see vfs_extent_at() and vfs_load_extents() */
+    struct toystore_op version;   /* version of the file that is being read */
+    bool large;                   /* true if the file is counted in vfs->large_files */
+    struct content_access access; /* extent page state for vfs_extent_at() and vfs_load_extents() */
 
-    /* Only while writing. */
-    struct vfs_node *at; /* the path as given */
+    /* The remaining fields are used only for writing. */
+    struct vfs_node *at; /* start directory of the caller's path; `text` and `flags` are the rest */
     char *text;
     unsigned flags;
-    struct vfs_node *dir;  /* where the name is */
-    char *name;            /* NULL: the file is open for reading */
-    struct vfs_node *old;  /* the name's node at the start; may be NULL */
-    struct toystore_op id; /* FILEID, if this vfs creates the file */
+    struct vfs_node *dir;  /* directory that contains `name` */
+    char *name;            /* last component of the path; NULL if the file is open for reading */
+    struct vfs_node *old;  /* file that had the name at vfs_create(), or NULL */
+    struct toystore_op id; /* FILEID if this vfs creates the file; else zero */
     enum old_state { OLD_READ, OLD_UNREAD, OLD_LIKELY_NONE } old_state;
     enum vfs_existing existing;
     struct vfs_condition condition;
-    uint64_t written, allowance; /* bytes so far; most that quotas allow */
-    int error;                   /* of a write */
-    struct blob *withheld;       /* see vfs_limit_access() */
-    uint64_t origin;             /* see vfs_set_origin() */
-    bool is_blind;               /* private, because its name could not be read */
+    uint64_t written, allowance; /* bytes written so far, and the most that quotas allow */
+    int error;                   /* error of a failed write, which also fails the commit; or 0 */
+    struct blob *withheld;       /* xattrs that record the limits of vfs_limit_access(), or NULL */
+    /* Id of the write that made the copied contents (vfs_set_origin()); 0 for none. */
+    uint64_t origin;
+    bool is_blind; /* true if the name could not be read, so the file was created with mode 0600 */
     enum record_claim claim;
     struct vfs_marks marks;
-    enum { DESTINATION_KNOWN, DESTINATION_UNRESOLVED } destination; /* in `at` and `text` */
+    /* Whether the path in `at` and `text` has yet to be resolved for its storage class. */
+    enum { DESTINATION_KNOWN, DESTINATION_UNRESOLVED } destination;
 };
 
 struct vfs_call;
@@ -100,52 +110,57 @@ typedef void vfs_step_fn(struct vfs_call *call);
 enum { VFS_AGAIN = 1 };
 typedef void vfs_report_fn(struct vfs_call *call, int outcome);
 
-/* What a kind of call adds to the end of its calls. Either function may be NULL. */
+/* Hooks that one type of vfs call runs when it ends. Either function may be NULL. */
 struct vfs_call_kind {
-    /* Runs in vfs_finish() unless the call restarts. Returns the error to report instead. */
+    /* Called by vfs_finish() unless the call restarts. Returns the error to report instead of
+     * `error`. */
     int (*finish)(struct vfs_call *call, int error);
-    /* Releases what the call holds, just before its callback runs. */
+    /* Releases the call's own resources, just before its callback runs. */
     vfs_step_fn *release;
 };
 
-/* The progress of a walk. Only vfs_walk.c uses it. */
+/* The progress of a path resolution. Only vfs_walk.c uses it. */
 struct vfs_walk {
     char *rest;
-    size_t unmade_size; /* a component is only created if fewer bytes than this follow it */
+    /* A missing directory is created only if fewer bytes than this follow it in the path. This
+     * keeps the target of a dangling symlink from being created. */
+    size_t unmade_size;
     unsigned links_followed, mkdir_races;
     vfs_report_fn *done;
-    vfs_step_fn *next; /* of vfs_walk() */
+    vfs_step_fn *next; /* step that vfs_walk() runs after a success */
 };
 
-/* What all calls of the API share. A call that needs more has a struct of its own, with this one as
- * its first member. The steps of a call form a chain that ends in exactly one vfs_finish(). */
+/* The state that all vfs calls share. A call that needs more has a struct of its own, with this one
+ * as its first member. The steps of a call form a chain that ends in exactly one vfs_finish(). */
 struct vfs_call {
     struct vfs *vfs;
-    const struct vfs_call_kind *kind; /* may be NULL */
+    const struct vfs_call_kind *kind; /* hooks for the end of the call; may be NULL */
     vfs_done_fn *done;
     void *arg;
     struct arena arena; /* copies of arguments, and the result's data */
     struct vfs_result result;
     struct vfs_marks marks;
     bool writes;
-    vfs_step_fn *at_path; /* see vfs_call_start_at_path() */
-    vfs_step_fn *restart; /* after a race with another client; NULL: the race is an error */
+    vfs_step_fn *at_path; /* step that vfs_call_start_at_path() runs once the path is resolved */
+    /* Step that starts the call again after a lost race; NULL to fail instead. */
+    vfs_step_fn *restart;
     unsigned tries;
-    unsigned rounds;     /* see vfs_trampoline() */
-    const char *context; /* what failed, if it was not the object of the call */
+    unsigned rounds;     /* loop rounds run by vfs_trampoline(), which bounds the stack */
+    const char *context; /* prefix for the error message, naming the part that failed; or NULL */
 
-    /* The path, and what the last walk found. The call owns all node references. */
+    /* The call's path, and the result of resolving it. The call owns all node references. */
     struct vfs_path path;
     struct vfs_walk walk;
-    struct vfs_node *dir;  /* NULL: the path has no last component, like "" or "a/.." */
-    char *name;            /* the last component */
-    struct vfs_node *node; /* NULL: nothing has that name, or it could not be read */
+    /* Parent directory; NULL if the path has no last component, like "" or "a/..". */
+    struct vfs_node *dir;
+    char *name;            /* last component of the path */
+    struct vfs_node *node; /* file at the path; NULL if it does not exist or could not be read */
     enum {
         NAME_READ,
-        NAME_UNANSWERED, /* only with VFS_WALK_BLIND */
-        NAME_CORRUPT     /* only with VFS_WALK_CORRUPT */
+        NAME_UNANSWERED, /* no replica answered the lookup; only with VFS_WALK_BLIND */
+        NAME_CORRUPT     /* the entry's only copy is corrupt; only with VFS_WALK_CORRUPT */
     } lookup;
-    struct slice key; /* see vfs_find_key() */
+    struct slice key; /* store key of `name` in `dir`, set by vfs_find_key() */
 };
 
 /* ---- vfs.c ---- */
@@ -181,7 +196,8 @@ enum toystore_status vfs_cause(const struct vfs_call *call, int error);
 void vfs_trampoline(struct vfs_call *call, void (*step)(void *arg), void *arg);
 /* Removes the first string from a list of NUL-terminated ones, and returns it. */
 const char *vfs_names_pop(struct slice *names);
-char *vfs_text(struct vfs_call *call, struct slice text); /* copies `text` into the arena */
+/* Returns a NUL-terminated copy of `text` in the call's arena. */
+char *vfs_text(struct vfs_call *call, struct slice text);
 /* Returns a new node for the inode `id` below `parent`, with one reference. The node takes over the
  * lookup count that came with the entry. */
 struct vfs_node *vfs_node_new(struct vfs_node *parent, uint64_t id);
@@ -189,7 +205,8 @@ struct vfs_node *vfs_node_new(struct vfs_node *parent, uint64_t id);
  * there. */
 void vfs_node_set(struct vfs_node **slot, struct vfs_node *node);
 struct inode *vfs_inode(const struct vfs_node *node);
-mode_t vfs_kind(const struct vfs_node *node); /* S_IFMT bits */
+/* Returns the file type of `node`: the S_IFMT bits. */
+mode_t vfs_kind(const struct vfs_node *node);
 struct toystore_op vfs_version(const struct vfs_node *node);
 /* Fills in the call's result with `node` and its attributes, version and `siblings`. */
 void vfs_describe(struct vfs_call *call, struct vfs_node *node);
@@ -203,7 +220,7 @@ struct store_face vfs_store_face(struct vfs *vfs);
 /* ---- vfs_walk.c ---- */
 enum {
     VFS_WALK_PARENT = 1 << 8,   /* do not look up the last component */
-    VFS_WALK_EXISTS = 1 << 9,   /* -ENOENT unless call->node is set */
+    VFS_WALK_EXISTS = 1 << 9,   /* fail with -ENOENT if the path does not exist */
     VFS_WALK_BLIND = 1 << 10,   /* continue without a node if no replica of the name answers */
     VFS_WALK_PARTIAL = 1 << 11, /* also stop at a missing directory, which is then call->name */
     VFS_WALK_CORRUPT = 1 << 12  /* continue without a node if the name's only copy is corrupt */
@@ -212,12 +229,14 @@ enum {
 void vfs_walk_reporting(struct vfs_call *call, unsigned flags, vfs_report_fn *done);
 /* Like vfs_walk_reporting(), but runs `next` after success, and passes all else to vfs_finish(). */
 void vfs_walk(struct vfs_call *call, unsigned flags, vfs_step_fn *next);
-bool vfs_walk_at_last(const struct vfs_call *call); /* call->name is the last component */
+/* Returns true if call->name is the last component of the path. */
+bool vfs_walk_at_last(const struct vfs_call *call);
 /* Looks call->name up again and continues the last walk, which then reports again. */
 void vfs_walk_resume(struct vfs_call *call);
 /* Sets call->key to the key of call->name in call->dir. */
 int vfs_find_key(struct vfs_call *call);
-/* Reads what a new entry of call->dir depends on: the directory's attributes, and its quotas. */
+/* Reads the attributes and quotas of call->dir, on which a new entry depends, and then runs
+ * `next`. */
 void vfs_prepare_directory(struct vfs_call *call, vfs_step_fn *next);
 
 /* ---- vfs_read.c ---- */
@@ -231,7 +250,8 @@ void vfs_file_reaches(struct vfs_file *file, uint64_t size);
 void vfs_file_free(struct vfs_file *file);
 
 /* ---- vfs_edit.c ---- */
-/* Makes `file` one that is written, and whose changes are published only on request. */
+/* Marks `file` as open for writing, and holds its changes back until they are published
+ * explicitly. */
 void vfs_hold_back(struct vfs_file *file);
 
 /* ---- vfs_inspect.c ---- */
@@ -244,12 +264,12 @@ struct slice vfs_xattrs_of(const struct seen *seen);
 void vfs_store_origin(struct vfs_file *file);
 
 /* ---- vfs_snapshots.c ---- */
-/* Makes a staged file transient if new files in `dir`, which may be NULL, are (inodes/transient.h).
- */
+/* Excludes a staged file from automatic snapshots if new files in `dir` are excluded
+ * (inodes/transient.h). `dir` may be NULL. */
 void vfs_inherit_snapshots(struct vfs_file *file, const struct vfs_node *dir);
 /* Returns true if `file` may be installed in `dir` only after vfs_flag_transient_files(). */
 bool vfs_needs_transient_flag(const struct vfs_file *file, const struct vfs_node *dir);
-/* Notes in the directory that it has transient files. -EEXIST: it has a setting already. */
+/* Flags `dir` as having files that automatic snapshots omit. -EEXIST: it has a setting already. */
 void vfs_flag_transient_files(struct vfs_node *dir, void (*done)(void *arg, int error), void *arg);
 
 /* ---- vfs_write.c ---- */
@@ -267,15 +287,15 @@ void vfs_create_or_repair(struct vfs *vfs, struct vfs_path path, enum vfs_existi
 /* Like vfs_commit() just after vfs_create(): does not look up the name of an old file again. */
 void vfs_commit_at_once(struct vfs_file *file, vfs_done_fn *done, void *arg);
 
-/* What vfs_write() and vfs_copy() share. */
+/* The call state that vfs_write() and vfs_copy() share. */
 struct vfs_write_call {
     struct vfs_call call;
     struct vfs_file *file;
     uint64_t offset;
-    vfs_step_fn *resolved; /* see vfs_resolve_destination() */
+    vfs_step_fn *resolved; /* step that vfs_resolve_destination() runs when it is done */
 };
-/* Runs `next` when a write of `size` bytes to the file would get the right storage class. An error
- * goes to vfs_finish(). */
+/* Resolves the file's destination directory, if a write of `size` bytes needs its storage class,
+ * and then runs `next`. An error goes to vfs_finish(). */
 void vfs_resolve_destination(struct vfs_write_call *write, uint64_t size, vfs_step_fn *next);
 
 /* ---- vfs_attributes.c ---- */
@@ -298,16 +318,16 @@ struct vfs_place_call;
 /* Creates a new entry of call.dir exclusively, and answers `done` with `place` as its argument. */
 typedef void vfs_entry_fn(struct vfs_place_call *place, const char *name, fs_done_fn *done);
 
-/* What vfs_make(), vfs_link() and vfs_commit() share. */
+/* The call state that vfs_make(), vfs_link() and vfs_commit() share to create a name. */
 struct vfs_place_call {
     struct vfs_call call;
     enum vfs_existing existing;
-    struct vfs_attributes attributes; /* for the new object */
-    struct vfs_node *made;            /* the new object; a reference */
+    struct vfs_attributes attributes; /* attributes to apply to the new entry */
+    struct vfs_node *made;            /* reference to the file that is created or linked */
 
-    /* Set by vfs_place(). */
-    const char *temporary; /* the name of `made` until it replaces call.node; or NULL */
-    int error;             /* that is reported once `made` has been removed again */
+    /* The remaining fields are set by vfs_place(). */
+    const char *temporary; /* temporary name of `made` until it replaces call.node, or NULL */
+    int error;             /* error to report once the new entry has been removed again */
     vfs_entry_fn *create;
     vfs_report_fn *placed;
 };
@@ -317,7 +337,8 @@ struct vfs_place_call {
 void vfs_place(struct vfs_place_call *place, vfs_entry_fn *create, vfs_report_fn *done);
 /* A vfs_entry_fn that makes the name a hard link to place->made. */
 void vfs_link_entry(struct vfs_place_call *place, const char *name, fs_done_fn *done);
-void vfs_place_release(struct vfs_call *call); /* for struct vfs_call_kind */
+/* The `release` hook (struct vfs_call_kind) of a vfs_place_call. */
+void vfs_place_release(struct vfs_call *call);
 
 /* ---- vfs_remove.c ---- */
 static inline bool vfs_is_conditional(const struct vfs_condition *condition)

@@ -8,8 +8,8 @@ struct put_call {
     enum vfs_existing existing;
     struct vfs_condition condition;
     struct blob *kept;
-    struct slice contents; /* of `kept` */
-    struct vfs_file *file; /* between the create and the commit */
+    struct slice contents; /* the bytes to write; they point into `kept` */
+    struct vfs_file *file; /* the open file, between its creation and its commit */
 };
 
 static void put_end(struct vfs_call *call, const struct vfs_result *result)

@@ -80,7 +80,7 @@ void vfs_readlink(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void
 
 struct xattrs_call {
     struct vfs_call call;
-    struct slice names; /* whose values are still to be read */
+    struct slice names; /* names of the extended attributes whose values are yet to be read */
     struct vfs_xattr *xattrs;
 };
 

@@ -1,4 +1,4 @@
-/* vfs_remove(), and the blind put that gets rid of a corrupt record. */
+/* vfs_remove(), and the unconditional put that replaces or deletes a corrupt record. */
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/bucket_mark.h"
 #include "vfs/bucket_settings.h"
@@ -48,9 +48,9 @@ struct removal {
     struct vfs_call call;
     enum vfs_removal kind;
     struct vfs_condition condition;
-    unsigned versions; /* removed so far */
+    unsigned versions; /* number of conflicting versions (siblings) removed so far */
     bool had_siblings;
-    bool means_bucket; /* see vfs_remove_bucket() */
+    bool means_bucket; /* true if the caller deletes a bucket on purpose (vfs_remove_bucket()) */
 };
 
 static void remove_start(struct vfs_call *call);

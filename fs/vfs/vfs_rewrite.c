@@ -23,24 +23,25 @@ struct rewrite;
 /* One chunk of a step. */
 struct swap {
     struct rewrite *rewrite;
-    size_t first, end;       /* its pieces */
-    struct segment *segment; /* its replacement, a reference; NULL: none */
+    size_t first, end;       /* range of rewrite->pieces that lie in this chunk */
+    struct segment *segment; /* reference to the chunk's replacement, or NULL */
 };
 
 struct rewrite {
     struct vfs_call call;
     vfs_progress_fn *progress;
-    const struct vfs_node *directory; /* whose class applies; NULL: the file's own */
+    /* Directory whose storage class applies; NULL for the file's own class. */
+    const struct vfs_node *directory;
     struct vfs_file *file;
-    struct extent *pieces; /* with references, sorted by chunk */
+    struct extent *pieces; /* extents to convert, sorted by chunk; they hold references */
     size_t piece_count, piece_capacity, next;
-    uint64_t listed; /* the offset up to which the pieces are listed */
+    uint64_t listed; /* file offset up to which `pieces` has been collected */
     struct content_access access;
     struct swap swaps[STEP_CHUNKS];
     size_t swap_count, pending;
     uint64_t step_bytes;
     unsigned passes;
-    unsigned uncoded_steps; /* in a row, in which some shards could not be stored */
+    unsigned uncoded_steps; /* consecutive steps in which some shards could not be stored */
     int error;
 };
 

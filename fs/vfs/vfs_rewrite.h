@@ -1,10 +1,10 @@
-/* The part of the vfs that deals with how a file's chunks are stored. The rules of vfs.h apply. */
+/* Converts a file's chunks to another storage class. The rules of vfs.h apply. */
 #ifndef TOYSTORE_FS_TRANSFER_VFS_REWRITE_H
 #define TOYSTORE_FS_TRANSFER_VFS_REWRITE_H
 
 #include "vfs/vfs.h"
 
-/* Returns false to end the conversion with -EINTR. */
+/* Reports that `bytes` more were converted. Returns false to end the conversion with -EINTR. */
 typedef bool vfs_progress_fn(void *arg, uint64_t bytes);
 
 /* Stores each chunk of a regular file again that does not have the storage class of the path. The

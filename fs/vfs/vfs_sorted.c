@@ -9,8 +9,8 @@
 struct sorted_call {
     struct vfs_call call;
     struct toystore_request request;
-    struct vfs_entry *entries; /* the result has those before `at` that exist */
-    bool *is_moving;           /* for each entry */
+    struct vfs_entry *entries; /* listed entries; the result gets those before `at` that exist */
+    bool *is_moving;           /* for each entry, true if it is being renamed */
     size_t count, at;
 };
 

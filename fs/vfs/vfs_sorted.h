@@ -7,9 +7,9 @@
 #include "vfs/vfs.h"
 
 struct vfs_sorted_range {
-    struct slice from;   /* the first position */
-    struct slice prefix; /* only positions that begin with this */
-    size_t limit;        /* at least 1; more than VFS_LIST_MAX counts as that */
+    struct slice from;   /* position in name order at which the page starts */
+    struct slice prefix; /* only entries whose position starts with this prefix are listed */
+    size_t limit;        /* most entries in the page; at least 1, and capped at VFS_LIST_MAX */
 };
 
 /* Lists one page of a directory from the sorted name index. Entries have only `name` and the type

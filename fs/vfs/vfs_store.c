@@ -1,4 +1,4 @@
-/* The store as the vfs shows it to the file layer. The file layer reduces every failure to an
+/* Wraps the store backend for the file layer of a vfs. The file layer reduces every failure to an
  * errno, so this face notes the status and message on the way, and which answers came without a
  * quorum. It also applies the caller's timeout and quorum settings. */
 #include "rules/put_flags.h"

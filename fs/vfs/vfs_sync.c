@@ -1,4 +1,4 @@
-/* Renames, extents and resumable writes; see vfs_sync.h. */
+/* Renames, and in-place updates of files with durable checkpoints; see vfs_sync.h. */
 #include "vfs/vfs_sync.h"
 
 #include "fs/core/content/file_id.h"
@@ -14,11 +14,11 @@ static void finish_with_answer(void *arg, const struct fs_answer *answer)
 
 struct rename_call {
     struct vfs_call call;
-    struct vfs_node *to_dir; /* a reference */
+    struct vfs_node *to_dir; /* reference to the directory of the new name */
     const char *to_name;
-    unsigned flags; /* FS_RENAME_ */
+    unsigned flags; /* FS_RENAME_ flags for fs_rename() */
     bool is_at_trash;
-    struct toystore_op file; /* that the source must be; none: any */
+    struct toystore_op file; /* FILEID that the source must have; zero for any */
 };
 
 static struct rename_call *rename_of(struct vfs_call *call)

@@ -1,5 +1,5 @@
-/* The part of the vfs for programs that keep one tree equal to another: renames, and files that
- * are written in several sittings. The rules of vfs.h apply. */
+/* Renames, and in-place updates of files with durable checkpoints, for programs that keep one tree
+ * equal to another. The rules of vfs.h apply. */
 #ifndef TOYSTORE_FS_TRANSFER_VFS_SYNC_H
 #define TOYSTORE_FS_TRANSFER_VFS_SYNC_H
 

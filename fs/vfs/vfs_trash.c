@@ -30,7 +30,7 @@ static void check_on_checked(void *arg, int error)
 
 struct removal_check {
     struct vfs_call call;
-    const struct vfs_node *next; /* the entry, and then each directory on its path */
+    const struct vfs_node *next; /* next node to check: the entry, then each of its ancestors */
 };
 
 /* An older mount does not flag the directories that it renames, so all are checked. */
@@ -154,8 +154,9 @@ void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, struct toystore_op
 
 struct entry_call {
     struct vfs_call call;
-    struct toystore_op expected; /* a FILEID, or a version */
-    bool is_flagged;             /* the wanted state of a directory */
+    /* FILEID of the directory to flag, or version of the entry to discard. */
+    struct toystore_op expected;
+    bool is_flagged; /* true to set the directory's trash flag, false to clear it */
     vfs_step_fn *next;
 };
 

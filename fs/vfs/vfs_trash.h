@@ -23,7 +23,7 @@ void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, struct toystore_op
 /* Durably flags `directory`, so that it cannot be renamed. -ENOENT: it is no longer `name`. */
 void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,
                        vfs_done_fn *done, void *arg);
-/* Removes that flag, if `directory` has it. */
+/* Removes the flag that vfs_flag_in_trash() sets, if `directory` has it. */
 void vfs_unflag_in_trash(struct vfs_node *parent, const char *name,
                          const struct vfs_node *directory, vfs_done_fn *done, void *arg);
 /* Deletes an entry that VFS_LIST_NAMES has given a `version`, with a single put. Updates neither

@@ -11,8 +11,8 @@
 
 enum {
     BLIND_AFTER_MS = 1500,
-    SYMLINKS_MAX = 40,   /* as in Linux */
-    QUOTA_WAITS_MAX = 20 /* the list, then each quota above the directory */
+    SYMLINKS_MAX = 40,   /* most symbolic links followed in one path, as in Linux */
+    QUOTA_WAITS_MAX = 20 /* most waits: for the list of quotas, then each quota above a directory */
 };
 
 static void walk_next(void *arg);

@@ -41,10 +41,11 @@ struct create_call {
     struct vfs_call call;
     enum vfs_existing existing;
     struct vfs_condition condition;
-    const struct slice *over_corrupt; /* see vfs_create_or_repair() */
+    /* Contents that replace a corrupt entry (vfs_create_or_repair()), or NULL. */
+    const struct slice *over_corrupt;
     enum old_state old_state;
     uint64_t allowance;
-    struct vfs_node *opened; /* a reference */
+    struct vfs_node *opened; /* reference to the file that was opened or created */
 };
 
 static struct create_call *create_of(struct vfs_call *call)
@@ -242,7 +243,7 @@ void vfs_resolve_destination(struct vfs_write_call *write, uint64_t size, vfs_st
 struct write_call {
     struct vfs_write_call base;
     struct slice data;
-    struct blob *kept; /* `data`, if the write cannot begin at once */
+    struct blob *kept; /* keeps `data` alive if the write cannot begin at once; else NULL */
 };
 
 static void write_release(struct vfs_call *call)

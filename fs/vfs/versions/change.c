@@ -1,5 +1,6 @@
-/* versions_change(): carries out the steps that plan.c decides (PROTOCOL 26). change.h lists the
- * states. Each round reads the key, and writes the list only over the version that it has read.
+/* versions_change(): carries out the steps that plan.c decides (protocol/object-versions.md#steps).
+ * change.h lists the states. Each round reads the key, and writes the list only over the version
+ * that it has read.
  *
  * A list has at most one intent. A writer that finds another's waits for it, and after
  * INTENT_WAIT_MS resolves it by the visible file. The other writer may still replace that file
@@ -14,10 +15,10 @@
 
 enum {
     INTENT_WAIT_MS = 3000,
-    OLD_INTENT_WAIT_MS = 200, /* for an intent older than OLD_INTENT_MS by the wall clock */
+    OLD_INTENT_WAIT_MS = 200, /* wait for an intent older than OLD_INTENT_MS by the wall clock */
     OLD_INTENT_MS = 30000,
-    PATIENCE_MS = 30000, /* for races, in all */
-    RACES_MIN = 20,      /* that may be lost however long a step takes */
+    PATIENCE_MS = 30000, /* total time for which a change retries after lost races */
+    RACES_MIN = 20,      /* lost races that are retried even after PATIENCE_MS */
     NS_PER_MS = 1000000
 };
 

@@ -53,8 +53,9 @@ struct clone {
     struct vfs_file *source, *file;
     struct vfs_attributes attributes;
     uint64_t copied;
-    struct toystore_op of_version; /* that the source must have; none: any */
-    struct toystore_op of_stamp;   /* if set, the source's stamp must have this identity instead */
+    struct toystore_op of_version; /* version that the source must have, unless `of_stamp` is set */
+    /* If nonzero, identity of the S3 version that the source must be a copy of. */
+    struct toystore_op of_stamp;
     key_step_fn *done;
 };
 
@@ -62,7 +63,7 @@ struct versioning {
     struct key_state key;
     uint8_t state;
     struct fs *fs;
-    struct slice name; /* the key, for traces */
+    struct slice name; /* object key, for traces and version stamps */
     struct versions_change change;
     struct object_version *ret;
     struct plan_input input;
@@ -70,27 +71,32 @@ struct versioning {
     uint64_t until_ns;
     unsigned races;
 
-    struct toystore_op intent; /* the last one that this call has written */
+    struct toystore_op intent; /* id of the last intent that this call wrote to the version list */
     enum { INTENT_UNDONE, INTENT_SWAPPED } progress;
-    bool has_swapped;           /* the swap of the change's final plan has succeeded */
-    struct toystore_op adopted; /* the identity under which this call has stored a mount's file */
-    struct toystore_op adopted_file; /* the FILEID of that file */
-    struct list_entry stored;        /* the last data file that this call has installed */
-    struct toystore_op missing;      /* a data file that CLONE has not found */
-    bool has_happened;               /* the outcome that RESOLVE writes */
-    struct toystore_op awaited;      /* another writer's intent */
+    bool has_swapped; /* true once the final step has replaced or removed the object's file */
+    /* Identity of the version as which this call stored a file written by a mount. */
+    struct toystore_op adopted;
+    /* FILEID of the file that was stored as the version `adopted`. */
+    struct toystore_op adopted_file;
+    struct list_entry stored; /* list entry of the last data file that this call installed */
+    /* Identity of a version whose data file the CLONE state did not find. */
+    struct toystore_op missing;
+    bool has_happened; /* true if RESOLVE is to commit the list's intent, false to roll it back */
+    struct toystore_op awaited; /* id of another writer's intent that this call is waiting for */
     uint64_t awaited_ns;
 
-    int doubt;                 /* the error of a write whose outcome the next READ shows */
-    int error;                 /* the result, from SWEEP on */
-    struct vfs_result failure; /* its `why` and `status` */
+    int doubt; /* error of a write that may have taken effect, to be checked by a reread; or 0 */
+    int error; /* final result of the change: 0 or a negative errno */
+    struct vfs_result failure; /* holds the `why` and `status` that explain `error` */
     struct clone clone;
-    size_t fillings;             /* installations that FILL waits for */
-    struct vfs_placement shared; /* for SHARE */
-    struct vfs_node *labelled;   /* a reference to the data file of LABEL, or NULL */
-    struct slice old_labels;     /* that file's extended attributes before LABEL */
-    struct vfs_file *list_file;  /* being written */
-    size_t at;                   /* bytes of it that are written, or entries that are swept */
+    size_t fillings; /* number of data file installations in flight in the FILL state */
+    /* How the SHARE state installs the clone that replaces a data file. */
+    struct vfs_placement shared;
+    /* Reference to the data file whose lock label is being changed, or NULL. */
+    struct vfs_node *labelled;
+    struct slice old_labels; /* extended attributes of `labelled` before its new label was added */
+    struct vfs_file *list_file; /* new version list file that is being written, or NULL */
+    size_t at; /* bytes of `list_file` written so far; in SWEEP, index of the next list entry */
     key_step_fn *written;
 };
 
@@ -116,19 +122,22 @@ void versioning_store(struct versioning *op);
 void versioning_share(struct versioning *op);
 void versioning_tag(struct versioning *op);
 void clone_close(struct clone *clone);
-/* Returns the placement of a new data file or visible copy of `version`. It charges no quota. */
+/* Returns the vfs_install() options for a new data file of `version`, or for its copy at the
+ * object's path. They charge no quota. */
 struct vfs_placement versioning_placement(struct versioning *op, struct vfs_attributes attributes,
                                           const struct object_version *version);
 
 /* ---- change_imports.c; the functions do nothing for a change without `imports` ---- */
 void versioning_fill(struct versioning *op);
-/* Gives each import its size and an unused identity, for version_plan_make(). */
+/* Gives each imported S3 version its size and an unused identity, for version_plan_make(). */
 void imports_prepare_plan(struct versioning *op);
-/* Turns the added entries whose data file has failed into trash. */
+/* Marks as ENTRY_TRASH the imported versions whose data file could not be installed. */
 void imports_trash_failed(struct versioning *op);
-/* Returns true if another writer has swept the entry of a data file that FILL has installed. */
+/* Returns true if an imported version may have a data file, but another writer has removed its
+ * entry from the version list. */
 bool imports_have_unlisted(const struct versioning *op);
-/* Appends such entries to the list, as trash. */
+/* Adds an ENTRY_TRASH entry for each imported version that may have a data file but is missing from
+ * the version list, so that the file gets deleted. */
 void imports_trash_unlisted(struct versioning *op);
 
 /* ---- change_labels.c ---- */

@@ -12,11 +12,12 @@ struct texts {
 };
 
 struct versions_cursor {
-    struct vfs_node *bucket, *tree; /* references; `tree` is NULL until it has been found */
+    /* References to the bucket and to its tree of version lists, which is NULL until looked up. */
+    struct vfs_node *bucket, *tree;
     struct texts directories, keys;
-    char *directory; /* that is being read, or NULL */
+    char *directory; /* path of the directory that is being listed, or NULL */
     uint64_t after;
-    struct vfs_call *call; /* in progress */
+    struct vfs_call *call; /* the versions_cursor_next() call in progress */
 };
 
 static char *texts_add(struct texts *texts, const char *directory, const char *name)

@@ -1,4 +1,4 @@
-/* versions_read_entries(); see data_files.h. */
+/* versions_read_entries(): lists all data files of a versioned object; see data_files.h. */
 #include "vfs/versions/data_files.h"
 
 #include "vfs/versions/key_state.h"

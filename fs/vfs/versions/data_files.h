@@ -1,5 +1,5 @@
-/* Finds all data files of a key, for erasing them from a snapshot. The rules of versions.h apply.
- */
+/* Lists all data files of a versioned S3 object, so that they can be erased from a snapshot. The
+ * rules of versions.h apply. */
 #ifndef TOYSTORE_FS_VFS_VERSIONS_DATA_FILES_H
 #define TOYSTORE_FS_VFS_VERSIONS_DATA_FILES_H
 

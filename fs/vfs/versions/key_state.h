@@ -9,25 +9,31 @@
 struct key_state;
 typedef void key_step_fn(struct key_state *state, int error);
 
-/* The first member of a call's struct. call.path has the bucket and the key. */
+/* The state shared by all calls on one versioned S3 object. It is the first member of each call's
+ * struct; call.path has the bucket and the key. */
 struct key_state {
     struct vfs_call call;
     const char *list_path;
-    bool refuses_long_list;        /* see versions_read_stored_short() */
-    struct vfs_node *lists, *data; /* references to the annexes; NULL: not found yet */
+    /* True to fail with -EFBIG on a version list over VFS_SMALL_MAX bytes. */
+    bool refuses_long_list;
+    /* References to the bucket's hidden directories of version lists and of data files; NULL until
+     * looked up. */
+    struct vfs_node *lists, *data;
 
-    /* The list and the visible file, as they were last read. */
+    /* The object's version list and the file at its path, as last read. */
     struct version_list list;
-    struct toystore_op list_version; /* none: there is no list */
+    /* Version of the file that holds the list; zero if there is no list. */
+    struct toystore_op list_version;
     struct visible_file file;
-    struct vfs_node *file_node;                 /* a reference, or NULL */
-    struct toystore_attributes file_attributes; /* of a VISIBLE_FILE */
+    struct vfs_node *file_node; /* reference to the file at the object's path, or NULL */
+    struct toystore_attributes file_attributes; /* attributes of `file`, if it is a regular file */
 
-    /* Of the read in progress. */
+    /* Progress of the current read of the version list and the object's file. */
     enum key_read_phase {
         READ_LIST_ONLY,
-        READ_LIST_STORED, /* goes on like READ_LIST_FIRST if the file decides an intent */
-        READ_LIST_ONCE,   /* and then the file */
+        /* Read the list, and the file only if an intent's outcome depends on it. */
+        READ_LIST_STORED,
+        READ_LIST_ONCE, /* read the list and then the file, without rechecking the list */
         READ_LIST_FIRST,
         READ_LIST_AGAIN
     } phase;
@@ -35,9 +41,9 @@ struct key_state {
     struct buf bytes;
     unsigned reads;
     key_step_fn *read;
-    key_step_fn *found;     /* of key_state_find_data() */
-    key_step_fn *estimated; /* of key_state_estimate_times() */
-    key_step_fn *stamped;   /* of key_state_stamp(), key_state_promote() or key_state_twin() */
+    key_step_fn *found;     /* callback of key_state_find_data() */
+    key_step_fn *estimated; /* callback of key_state_estimate_times() */
+    key_step_fn *stamped;   /* callback of key_state_stamp(), _promote() or _twin() */
     uint64_t twin;
 };
 
@@ -47,12 +53,14 @@ void key_state_release(struct vfs_call *call);
 /* Reads an S3 object's version list and the file at its path into `state`, as a consistent pair. */
 void key_state_read(struct key_state *state, key_step_fn *done);
 void key_state_read_list(struct key_state *state, key_step_fn *done);
-/* Reads what decides which versions are stored: the list, and the file only if an intent needs it.
- */
+/* Reads an S3 object's version list, and the file at its path only if the outcome of a pending
+ * change depends on it. */
 void key_state_read_stored(struct key_state *state, key_step_fn *done);
-/* Reads the list and then the file. They may be no consistent pair, and the file gets no times. */
+/* Reads an S3 object's version list and then its file, once each. The two may be inconsistent, and
+ * the file's times are not estimated. */
 void key_state_read_once(struct key_state *state, key_step_fn *done);
-/* Acts like a read that finds no list. A put of the list then fails if there is one. */
+/* Skips reading an S3 object's version list, and assumes that there is none. A later put of the
+ * list fails if one exists. */
 void key_state_assume_no_list(struct key_state *state, key_step_fn *done);
 /* Looks up state->data, the bucket's hidden directory of data files. -EIO if it is missing. */
 void key_state_find_data(struct key_state *state, key_step_fn *done);
@@ -77,10 +85,12 @@ struct version_stamp version_stamp_find(const struct vfs_node *bucket, const cha
  * without a change if it was written since it was read. -ECANCELED: it was removed. */
 void key_state_stamp(struct key_state *state, const struct object_version *version,
                      key_step_fn *done);
-/* Returns true if the file that was read is inline, and not open on this vfs. */
+/* Returns true if the S3 object's file is stored inline in its directory entry, and is not open on
+ * this vfs, so that key_state_promote() applies. */
 bool key_state_may_promote(const struct key_state *state);
-/* Does the work of key_state_stamp() and key_state_twin() for such a file, with the two puts of its
- * promotion. VFS_AGAIN: another client has changed the file, which may lack either mark. */
+/* Moves an inline file into a file record, and sets the marks of key_state_stamp() and
+ * key_state_twin() with the same two puts. VFS_AGAIN: another client has changed the file, which
+ * may lack either mark. */
 void key_state_promote(struct key_state *state, const struct object_version *version,
                        key_step_fn *done);
 /* Makes quotas count an S3 object's current file and its stored version `identity` only once, by

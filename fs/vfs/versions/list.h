@@ -10,19 +10,19 @@
 #include "fs/core/store/keys.h"
 #include "vfs/versions/versions.h"
 
-/* The numbers of these two enums are stored. */
+/* The values of enum entry_state and enum intent_kind are stored: never renumber them. */
 enum entry_state {
     ENTRY_STORED,
-    ENTRY_ADDED,   /* a version only if the intent has happened */
-    ENTRY_REMOVED, /* a version unless the intent has happened */
-    ENTRY_TRASH    /* no version; its data file may still exist */
+    ENTRY_ADDED,   /* pending addition: the version exists only if the list's intent commits */
+    ENTRY_REMOVED, /* pending removal: the version exists unless the list's intent commits */
+    ENTRY_TRASH    /* a deleted version whose data file may still exist */
 };
 
 enum intent_kind {
     INTENT_NONE,
-    INTENT_REMOVES, /* has happened if there is no visible file */
-    INTENT_SHOWS,   /* has happened if the visible file is a copy of `shown` */
-    INTENT_IMPORTS  /* has not happened until its writer resolves it */
+    INTENT_REMOVES, /* the change is committed once the object's path has no file */
+    INTENT_SHOWS,   /* the change is committed once the object's file is a copy of `shown` */
+    INTENT_IMPORTS  /* an import, which only its writer can commit, by resolving it */
 };
 
 struct list_entry {
@@ -33,12 +33,13 @@ struct list_entry {
 struct intent {
     enum intent_kind kind;
     struct toystore_op id;
-    struct toystore_op shown; /* the identity of a version */
-    int64_t began_ns;         /* by its writer's clock; only shortens a wait */
+    struct toystore_op shown; /* identity of the version that the object's file is to hold */
+    /* Writer's wall time at the start; other writers wait less for an old intent. */
+    int64_t began_ns;
 };
 
 struct version_list {
-    struct list_entry *entries; /* by `order`, the oldest first; has room for one more */
+    struct list_entry *entries; /* sorted by `order`, oldest first; has room for one more */
     size_t count;
     struct intent intent;
     struct arena arena;
@@ -49,7 +50,7 @@ struct version_list {
 struct version_stamp {
     struct version_id id;
     struct toystore_op identity;
-    struct toystore_op bucket; /* FILEID */
+    struct toystore_op bucket; /* FILEID of the bucket's directory */
     struct slice key;
 };
 
@@ -63,17 +64,19 @@ struct visible_file {
     enum {
         VISIBLE_NONE,
         VISIBLE_FILE,
-        VISIBLE_DIRECTORY, /* or the path leads through a file */
+        VISIBLE_DIRECTORY, /* the path is a directory, or one of its parents is a file */
         VISIBLE_SPECIAL    /* a symbolic link or special file, which is no object */
     } kind;
-    struct toystore_op version; /* as in vfs_result, of a file of any kind but a directory */
+    struct toystore_op version; /* the file's vfs_result.version; zero for a directory or no file */
     uint64_t size;
     bool has_other_names;
-    /* These two are estimates (times.c), set only if the list does not explain the path's state. */
-    int64_t placed_ns;           /* the latest time at which the path can have reached this state */
-    int64_t added_ns;            /* the time that listings show for this version */
-    struct version_id id;        /* from its stamp, if it has one for this key */
-    struct toystore_op identity; /* from the same stamp */
+    /* Estimates from times.c, set only if the version list does not explain the path's state. */
+    int64_t placed_ns; /* latest time at which the file can have been written or removed */
+    int64_t added_ns;  /* creation time that S3 listings show for this version */
+    /* S3 version ID in the file's stamp xattr; zero without one for this key. */
+    struct version_id id;
+    /* Version identity in the file's stamp xattr; zero without one for this key. */
+    struct toystore_op identity;
 };
 
 /* ---- list_format.c ---- */
@@ -84,7 +87,8 @@ void version_list_encode(const struct version_list *list, struct buf *out);
 /* Makes room for `count` more entries, and one beyond them. Pointers to entries become invalid. */
 void version_list_reserve(struct version_list *list, size_t count);
 void version_list_free(struct version_list *list);
-bool version_stamp_decode(struct slice value, struct version_stamp *ret); /* borrows the key */
+/* Decodes an XATTR_VERSION value. ret->key borrows from `value`. */
+bool version_stamp_decode(struct slice value, struct version_stamp *ret);
 void version_stamp_encode(const struct version_stamp *stamp, struct buf *out);
 void version_label_encode(const struct object_version *version, struct buf *out);
 /* Recovers an S3 version's order, time and object lock from their copies in its data file's
@@ -119,34 +123,41 @@ void version_history_of_list(const struct version_list *list, const struct visib
 
 enum plan_work {
     WORK_NOTHING,
-    WORK_LIST,    /* only the list changes */
-    WORK_LOCK,    /* labels `entry`'s data file with its new lock, and then changes the list */
-    WORK_REMOVE,  /* removes the visible file */
-    WORK_INSTALL, /* the caller's file becomes the visible file, and then `entry`'s data */
-    WORK_ADOPT,   /* a clone of the visible file becomes `entry`'s data, and the file its copy */
-    WORK_RESTORE, /* a clone of `entry`'s data becomes the visible file */
-    WORK_IMPORT,  /* the caller's file becomes `entry`'s data */
-    WORK_FILL,    /* the files of change->imports become the data of the entries that are added */
-    WORK_SHARE,   /* a clone of the visible file replaces `entry`'s data */
-    WORK_TAG      /* changes extended attributes, and no list */
+    WORK_LIST,    /* change only the version list */
+    WORK_LOCK,    /* record the new lock on the version's data file, then in the list */
+    WORK_REMOVE,  /* remove the file at the object's path */
+    WORK_INSTALL, /* install the caller's file at the object's path, then clone it as a data file */
+    WORK_ADOPT,   /* store a clone of the object's file as a new version, and stamp the file */
+    WORK_RESTORE, /* install a clone of the version's data file at the object's path */
+    WORK_IMPORT,  /* install the caller's file as the version's data file */
+    WORK_FILL,    /* install the files of change->imports as data files of the new versions */
+    WORK_SHARE,   /* replace the version's data file by a clone of the object's file */
+    WORK_TAG      /* change extended attributes, and leave the version list alone */
 };
 
 struct plan_input {
     const struct versions_change *change;
-    struct toystore_op identity; /* that the last plan gave to the change's own version */
-    struct toystore_op fresh;    /* for a new entry; an identity is never used twice */
-    uint64_t size;               /* of the caller's file */
-    bool has_file;               /* the caller's file has not been used up */
-    bool is_installed;           /* that file is the visible one: an earlier call got so far */
-    bool is_adopted;          /* this change has stored the visible file, perhaps written since */
-    bool is_path_blocked;     /* a directory or file in the path has made a restore fail */
-    struct toystore_op stray; /* a copy that this change installed after losing its intent */
+    /* Identity that the previous plan gave to this change's new version. */
+    struct toystore_op identity;
+    struct toystore_op fresh; /* unused identity for a new version list entry */
+    uint64_t size;            /* size in bytes of the caller's file */
+    bool has_file;            /* true if the caller's file is still open and can be installed */
+    /* True if an earlier call has installed the caller's file at the object's path. */
+    bool is_installed;
+    /* True if this change has stored the object's file as a version, even if written since. */
+    bool is_adopted;
+    /* True if a restore failed: the path is a directory, or leads through a file. */
+    bool is_path_blocked;
+    /* Identity of a version that this change restored to the object's path, although another writer
+     * resolved its intent; or zero. */
+    struct toystore_op stray;
 };
 
 struct plan {
     enum plan_work work;
-    bool is_last;       /* otherwise another plan must follow */
-    bool keeps_current; /* the visible file is the copy of a version that stays */
+    bool is_last; /* true if this step completes the change; else another plan follows */
+    /* True if the object's file is a copy of a version that stays in the list. */
+    bool keeps_current;
     struct list_entry entry;
     struct object_version subject; /* the version that versions_change() returns */
 };

@@ -1,4 +1,5 @@
-/* versions_read() and versions_open(). Neither changes anything, so both work on a snapshot. */
+/* Reads an S3 object's version history, and opens one version. Neither changes anything, so both
+ * work on a snapshot. */
 #include "vfs/versions/key_state.h"
 
 /* ---- versions_read() ---- */

@@ -108,7 +108,7 @@ void key_state_stamp(struct key_state *state, const struct object_version *versi
 struct promotion {
     struct key_state *state;
     const struct object_version *version;
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the content of the inline file being promoted */
     struct promotion_twin twin;
 };
 
@@ -137,10 +137,10 @@ static void promote_on_published(void *arg, int error)
         promote_end(promotion, VFS_AGAIN);
         return;
     }
-    struct firm *firm = firm_new(content->fs); /* it sends nothing if both puts were durable */
-    firm_record(firm, &content->file, base->record_op);
-    firm_name(firm, content->key, base->name_op);
-    firm_sync(firm, promote_on_synced, promotion);
+    struct firm *batch = firm_new(content->fs); /* it sends nothing if both puts were durable */
+    firm_record(batch, &content->file, base->record_op);
+    firm_name(batch, content->key, base->name_op);
+    firm_sync(batch, promote_on_synced, promotion);
 }
 
 static void promote_on_loaded(void *arg, int error)

@@ -9,7 +9,8 @@ struct tie {
     struct key_state state;
     struct version_id id;
     struct tied_file file;
-    struct toystore_op identity; /* of the version */
+    /* Identity of the stored version that the file is to be a copy of. */
+    struct toystore_op identity;
 };
 
 static void tie_on_twinned(struct key_state *state, int error)

@@ -19,10 +19,10 @@
 #include "vfs/trusted_clock.h"
 
 struct estimate {
-    struct vfs_call call; /* its walk finds the last directory of a missing path */
+    struct vfs_call call; /* call whose walk finds the last existing directory of a missing path */
     struct key_state *state;
     const struct list_entry *below;  /* the newest stored version, or NULL */
-    const struct vfs_node *ancestor; /* the next to check for a move */
+    const struct vfs_node *ancestor; /* next ancestor directory to check for a move */
     bool was_version;
 };
 

@@ -1,4 +1,4 @@
-/* Helpers for commands that look after the version store; see upkeep.h. */
+/* Helpers for commands that measure, check and repair object versions; see upkeep.h. */
 #include "vfs/versions/upkeep.h"
 
 #include "fs/core/chunks/links.h"

@@ -1,4 +1,4 @@
-/* The versions of the objects in a bucket (PROTOCOL 26).
+/* The versions of the objects in a bucket (protocol/object-versions.md#annexes).
  *
  * The current version of a key is the ordinary file at that path, the *visible file*. Each version
  * also has a *data file*, a clone in a directory that no path reaches, and each key has a *version
@@ -24,29 +24,32 @@
 #define VERSIONS_IMPLICIT "user.s3.implicit"
 
 enum {
-    VERSIONS_MAX = 100000,      /* of one key, with its delete markers */
-    VERSIONS_PAUSE_MAX_MS = 50, /* between two tries of a change that waits for another */
+    VERSIONS_MAX = 100000,      /* most versions of one key, including delete markers */
+    VERSIONS_PAUSE_MAX_MS = 50, /* longest pause between two tries of a contended change */
     VERSION_ID_SIZE = 16,
     VERSION_ID_TEXT_SIZE = 2 * VERSION_ID_SIZE + 1
 };
 
-/* All zeroes is the ID "null". */
+/* An S3 version ID. All zeroes is the ID "null". */
 struct version_id {
     uint8_t bytes[VERSION_ID_SIZE];
 };
 
 bool version_id_is_null(const struct version_id *id);
-struct version_id version_id_implied(void); /* of the delete marker that is a missing file */
+/* Returns the ID of the implied delete marker of an object whose file is missing. */
+struct version_id version_id_implied(void);
 bool version_id_is_implied(const struct version_id *id);
 bool version_id_equal(const struct version_id *a, const struct version_id *b);
-struct version_id version_id_from(struct slice seed); /* equal seeds give equal IDs */
+/* Derives a version ID from `seed`. Equal seeds give equal IDs. */
+struct version_id version_id_from(struct slice seed);
 struct version_id version_id_new(const struct store_face *face);
 void version_id_format(const struct version_id *id, char ret[VERSION_ID_TEXT_SIZE]);
-bool version_id_parse(const char *text, struct version_id *ret); /* "null", or 32 hex digits */
+/* Parses "null" or 32 hexadecimal digits. Returns false for any other text. */
+bool version_id_parse(const char *text, struct version_id *ret);
 
 struct version_lock {
     enum retention_mode mode;
-    int64_t until_ms; /* since 1970; 0 with RETENTION_NONE */
+    int64_t until_ms; /* end of the retention, since the Unix epoch; 0 with RETENTION_NONE */
     bool legal_hold;
 };
 
@@ -60,32 +63,38 @@ bool version_retention_covers(const struct version_lock *lock, const struct vers
 struct object_version {
     struct version_id id;
     bool is_marker;
-    /* False for the newest version if it exists only as the state of the visible file: a file or a
-     * removal that was made while versioning was off, or by a mount. Its time is an estimate. */
+    /* True if the version list has this version. False for a newest version that is only implied by
+     * the object's path: a file or a removal made by a mount, or while versioning was off. Its time
+     * is then an estimate. */
     bool is_stored;
-    uint64_t order;     /* of a stored version: greater for each newer one */
-    int64_t created_ns; /* when it was added, and the version below it became noncurrent */
+    uint64_t order;     /* sort key of a stored version; newer versions have greater values */
+    int64_t created_ns; /* time when the version was added, and its predecessor became noncurrent */
     uint64_t size;
     struct version_lock lock;
-    /* Tells apart the versions that have had the ID "null". It names the data file of a stored
-     * version. */
+    /* Internal unique id, which also distinguishes successive versions with the ID "null". It is
+     * the name of a stored version's data file. */
     struct toystore_op identity;
-    const char *place; /* the data file's directory (vfs_annex_for()); only in a version_history */
+    /* Directory of the version's data file, from vfs_annex_for(). Valid only within a
+     * version_history. */
+    const char *place;
 };
 
 /* ---- reading ---- */
 
 struct version_history {
-    struct object_version *versions; /* the current one first */
+    struct object_version *versions; /* the object's versions, newest first */
     size_t count;
-    struct toystore_op file_version; /* of the visible file, as in vfs_result; none: no file */
-    /* If the visible file is no copy of the newest stored version: the latest time at which it can
-     * have replaced that version, perhaps as part of a directory that was moved. Otherwise 0. */
+    /* vfs_result.version of the file at the object's path; zero if there is no file. */
+    struct toystore_op file_version;
+    /* Latest time at which the file at the object's path can have replaced the newest stored
+     * version, perhaps as part of a moved directory. 0 if the file is a copy of that version. */
     int64_t replaced_ns;
-    bool is_untidy; /* a change is under way, or was interrupted */
-    /* If it `is_stored`: a null version that the visible file hides. The next change drops it. */
+    bool is_untidy; /* true if a change of the version list is under way or was interrupted */
+    /* A stored "null" version that a newer file at the object's path hides; valid if its
+     * `is_stored` is set. The next change drops it. */
     struct object_version hidden;
-    /* Only from versions_read_stored(): the identity in the visible file's stamp, or none. */
+    /* Identity of the version that the object's file is stamped as, or zero. Set only by
+     * versions_read_stored(). */
     struct toystore_op file_identity;
     struct arena arena;
 };
@@ -103,8 +112,9 @@ void versions_read_stored(struct vfs_node *bucket, const char *key, struct versi
  * are unspecified, and a list of over VFS_SMALL_MAX bytes gives -EFBIG, which bounds the memory. */
 void versions_read_stored_short(struct vfs_node *bucket, const char *key,
                                 struct version_history *ret, vfs_done_fn *done, void *arg);
+/* Returns the version with `id`, or NULL. */
 const struct object_version *version_history_find(const struct version_history *history,
-                                                  const struct version_id *id); /* or NULL */
+                                                  const struct version_id *id);
 void version_history_free(struct version_history *history);
 
 enum versions_access { VERSIONS_INSPECT, VERSIONS_OPEN };
@@ -155,8 +165,9 @@ enum versions_action {
     VERSIONS_DELETE,
     /* Deletes those of `pruned` that are noncurrent and have no lock, in one change. */
     VERSIONS_PRUNE,
-    /* These set one part of the lock of `version.id`, or with `on_current` of the current version,
-     * to that of `version.lock`. -ENODATA: it is a delete marker. */
+    /* VERSIONS_RETAIN sets the retention, and VERSIONS_HOLD the legal hold, from `version.lock`.
+     * They change the version `version.id`, or with `on_current` the current version. -ENODATA: it
+     * is a delete marker. */
     VERSIONS_RETAIN,
     VERSIONS_HOLD,
     /* Replaces the extended attributes that `placement.attributes` selects. Addresses the version
@@ -170,12 +181,12 @@ enum versions_action {
     /* Like VERSIONS_IMPORT for each of `imports`, with two puts of the list in all. If the change
      * succeeds, each version is stored unless it has a `failure`. */
     VERSIONS_IMPORT_MANY,
-    /* Records when a mount displaced the newest stored version, as a delete marker with the time
-     * `version.created_ns`. With `placement.if_version`, the marker goes below that visible file;
-     * without it, the file must be missing. */
+    /* Adds a delete marker with the time `version.created_ns`, to record when a mount displaced the
+     * newest stored version. With `placement.if_version`, the marker goes below that version of the
+     * object's file; without it, the file must be missing. */
     VERSIONS_KEEP_MARKER,
-    /* Puts `version`, from versions_describe_data(), back into a list that has lost it. It gets
-     * another ID if its own is taken. */
+    /* Puts `version`, from versions_describe_data(), back into a version list that has lost it. The
+     * version gets another ID if its own is taken. */
     VERSIONS_RELIST,
     /* Replaces the data file of the current version with a clone of the visible file, if that is
      * its copy. The two then share their chunks again, after the visible file's were converted. */
@@ -186,65 +197,75 @@ enum versions_action {
 
 enum versions_position {
     VERSIONS_ANYWHERE,
-    VERSIONS_NONCURRENT, /* below a stored version, or below a visible file */
-    VERSIONS_ALONE       /* the key's only version */
+    VERSIONS_NONCURRENT, /* a newer stored version, or a newer file at the object's path, exists */
+    VERSIONS_ALONE       /* the version is the key's only one */
 };
 
 struct pruned_version {
-    struct toystore_op identity; /* of a stored version or marker */
-    bool is_gone;                /* set by a successful change: the version is no longer stored */
+    struct toystore_op identity; /* identity of the stored version or delete marker to delete */
+    bool is_gone; /* output: true if the version is no longer stored after the change */
 };
 
-/* A version for VERSIONS_IMPORT_MANY. The members behind `attributes` start zeroed. */
+/* A version for VERSIONS_IMPORT_MANY. The members after `attributes` start zeroed. */
 struct version_import {
-    struct object_version version; /* without an identity; the change uses that and `place` */
-    struct vfs_file *file; /* NULL for a marker; closed and set to NULL once it has been used */
-    struct vfs_attributes attributes; /* VFS_SET_EXACTLY */
-    struct reply failure;             /* of this version alone; the caller clears it */
+    /* The version to add; the change sets its `identity` and `place`. */
+    struct object_version version;
+    /* The version's contents, NULL for a delete marker; closed and set to NULL once used. */
+    struct vfs_file *file;
+    /* Attributes of the data file; `set` must be VFS_SET_EXACTLY. */
+    struct vfs_attributes attributes;
+    struct reply failure; /* output: the error if this version failed; the caller clears it */
 
-    /* Private. */
-    struct toystore_op fresh; /* the identity that the next plan gives it */
-    bool may_have_data;       /* the installation of its data file has ended, either way */
+    /* The remaining fields are private to versions_change(). */
+    struct toystore_op fresh; /* unused identity that the next plan gives this version */
+    bool may_have_data; /* true once its data file's installation has ended, even with an error */
 };
 
 struct versions_change {
     enum versions_action action;
-    /* `created_ns` is the time of a new version or marker. It is raised to follow the version below
-     * by a millisecond, unless that one is far in the future. */
+    /* The version to add, or the ID and new lock of the one to change; see enum versions_action. A
+     * new version's `created_ns` is raised to 1 ms after its predecessor's, unless that is far in
+     * the future. */
     struct object_version version;
     bool on_current;
-    /* For a change of an existing version: it must be a stored one, and the visible file stays as
-     * it is. */
+    /* True to change an existing version without touching the file at the object's path. The
+     * version must then be a stored one. */
     bool leaves_file;
 
-    /* A staged or edited file on the bucket's vfs. Once the file has been installed, the call
-     * closes it and sets `*file` to NULL. */
+    /* Contents of a new version: a staged or edited file on the bucket's vfs. Once the file has
+     * been installed, the call closes it and sets `*file` to NULL. */
     struct vfs_file **file;
-    /* As for vfs_install(). `exclusive` and `if_version` are conditions on the visible file, for
-     * VERSIONS_PUT and VERSIONS_MARK. */
+    /* Options for installing the file, as for vfs_install(). For VERSIONS_PUT and VERSIONS_MARK,
+     * `exclusive` and `if_version` are conditions on the file at the object's path. */
     struct vfs_placement placement;
 
-    /* For VERSIONS_PRUNE. The array must last until `done`, and keeps its order. */
+    /* The versions that VERSIONS_PRUNE deletes. The array must last until `done`, and keeps its
+     * order. */
     struct pruned_version *pruned;
     size_t pruned_count;
 
-    /* For VERSIONS_IMPORT_MANY, preferably the oldest first. All of it must last until `done`. */
+    /* The versions that VERSIONS_IMPORT_MANY adds, preferably oldest first. The array and all that
+     * it points to must last until `done`. */
     struct version_import *imports;
     size_t import_count;
-    bool expects_no_list; /* saves a read if the key has no versions; otherwise costs a retry */
+    /* Hint that the key has no versions: saves a read if right, costs a retry if wrong. */
+    bool expects_no_list;
 
-    /* Conditions on the version that is deleted or changed; else -ECANCELED. */
-    struct toystore_op if_identity; /* none: any */
+    /* Preconditions on the version to delete or change. If one fails, the error is -ECANCELED. */
+    struct toystore_op if_identity; /* identity that the version must have; zero for any */
     enum versions_position if_position;
-    bool keeps_null; /* -EACCES instead of replacing a null version */
+    bool keeps_null; /* true to fail with -EACCES instead of replacing a "null" version */
     /* Called when an existing visible file is stored as a version; may be NULL. Returns an extended
      * attribute for the data file, valid until the next call, or one without a name to add none. */
     struct vfs_xattr (*on_adoption)(const struct vfs_result *file);
 
-    /* For locks. A retention has ended if its date is at most `now_ns`; with 0, none has. */
+    /* Current time, for object locks: a retention has ended if its date is at most `now_ns`. With
+     * 0, no retention has ended. */
     int64_t now_ns;
-    bool bypass_governance; /* also needed to lift a legal hold */
-    bool may_raise_mode;    /* GOVERNANCE may become COMPLIANCE, with a date that is no earlier */
+    /* True to override GOVERNANCE retention; also needed to lift a legal hold. */
+    bool bypass_governance;
+    /* True to let a GOVERNANCE retention become COMPLIANCE, with the same or a later date. */
+    bool may_raise_mode;
 };
 
 /* Makes one change to the history of `key`, durably. `*ret`, if not NULL, describes the version
@@ -258,11 +279,13 @@ struct versions_change {
 void versions_change(struct vfs_node *bucket, const char *key, const struct versions_change *change,
                      struct object_version *ret, vfs_done_fn *done, void *arg);
 
-/* The visible file whose contents the caller knows to be those of a version. */
+/* Describes the file that versions_tie() expects at the object's path. The caller knows that it has
+ * the version's contents. */
 struct tied_file {
     uint64_t size;
     int64_t mtime_ns;
-    bool may_have_links; /* no tie of another of its names runs at the same time */
+    /* True to allow hard links; no versions_tie() of another name may run concurrently. */
+    bool may_have_links;
 };
 
 /* Marks the file at `key` as a copy of the S3 object's stored version `id`, which S3 then shows as
