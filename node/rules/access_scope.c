@@ -1,3 +1,4 @@
+/* Formats, parses and checks the scopes of restricted credentials; see access_scope.h. */
 #include "rules/access_scope.h"
 
 #include "rules/key.h"

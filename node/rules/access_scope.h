@@ -15,8 +15,8 @@ enum { ACCESS_SCOPE_KEY_MAX = 1000, ACCESS_SCOPE_NAME_MAX = 2 + 3 * ACCESS_SCOPE
 
 struct access_scope {
     bool writes;
-    uint16_t size;                       /* length of `below`; 0: the whole tree */
-    uint8_t below[ACCESS_SCOPE_KEY_MAX]; /* the directory's key */
+    uint16_t size; /* length of `below` in bytes; 0 if the scope is the whole tree */
+    uint8_t below[ACCESS_SCOPE_KEY_MAX]; /* key of the directory to which access is limited */
 };
 
 /* Appends the scope's name to `ret`. Bytes other than visible ASCII, '%', and ':' (which ends a
@@ -25,8 +25,8 @@ struct access_scope {
 bool access_scope_format(bool writes, struct slice below, struct buf *ret);
 /* Parses a scope name. Returns false if it is invalid. */
 bool access_scope_parse(struct slice name, struct access_scope *ret);
-/* Whether the scope permits reading the key or, with `writes`, changing it. The scope's directory
- * itself can only be read. */
+/* Returns true if the scope permits reading `key` or, with `writes`, changing it. The scope's
+ * directory itself can only be read. */
 bool access_scope_allows(const struct access_scope *right, bool writes, struct slice key);
 
 #endif

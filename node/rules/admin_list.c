@@ -1,4 +1,4 @@
-/* admin_list: see admin_list.h. */
+/* Encodes and edits the log of administrative changes; see admin_list.h. */
 #include "rules/admin_list.h"
 
 #include "base/utf8.h"

@@ -1,11 +1,12 @@
-/* admin_list: the list of administrative changes, which is the value of KEY_ADMIN_LOG (PROTOCOL
- * 21). Pure. The entries are in the order in which they were added; their times decide nothing. */
+/* admin_list: the list of administrative changes, which is the value of KEY_ADMIN_LOG
+ * (protocol/admin-log.md#adding-an-entry). Pure. The entries are in the order in which they were
+ * added; their times decide nothing. */
 #ifndef TOYSTORE_RULES_ADMIN_LIST_H
 #define TOYSTORE_RULES_ADMIN_LIST_H
 
 #include "base/buf.h"
 
-struct admin_entry; /* wire/messages.def */
+struct admin_entry; /* defined in wire/messages.def */
 
 #define KEY_ADMIN_LOG ".toystore/config/log"
 
@@ -15,7 +16,7 @@ enum { ADMIN_ENTRIES_MAX = 1000, ADMIN_TEXT_MAX = 400, ADMIN_WORD_MAX = 64 };
 /* The bits of admin_entry.flags. */
 enum {
     ADMIN_OUTCOME_UNKNOWN = 1, /* the command did not learn whether the change was made */
-    ADMIN_MIXED_RELEASES = 2,  /* older members or commands, which record nothing, were admitted */
+    ADMIN_MIXED_RELEASES = 2,  /* older members or commands, which log no changes, were admitted */
     ADMIN_CREATES_CLUSTER = 4
 };
 
@@ -23,10 +24,11 @@ enum {
 enum admin_action { ADMIN_BEGIN, ADMIN_MADE, ADMIN_NOT_MADE, ADMIN_PERHAPS_MADE };
 
 struct admin_list {
-    struct admin_entry *entries; /* owned; their slices are borrowed */
+    struct admin_entry *entries; /* array owned by the list; the entries' slices are borrowed */
     size_t count;
     uint64_t last_number;
-    uint32_t dropped_layout; /* the highest layout of the entries that were dropped */
+    /* Highest layout number among the entries that were dropped for space. */
+    uint32_t dropped_layout;
 };
 
 /* Returns false, and an empty list, if `bytes` is malformed. The entries borrow from `bytes`. */

@@ -1,4 +1,5 @@
-/* Annexes, and the files of object versions, as the nodes see them (PROTOCOL 26).
+/* Annexes, and the files of object versions, as the nodes see them
+ * (protocol/object-versions.md#annexes).
  *
  * An *annex* is a hidden directory that belongs to another directory, its *owner*. Its FILEID is a
  * hash of the owner's prefix, so a usage count or a check finds it without a lookup. */
@@ -34,7 +35,7 @@ uint8_t annex_list_name_last_byte(struct slice name);
 
 /* The parent of the hidden directories. */
 #define HIDDEN_ROOT KEY_DIRS "0000000000000000000000000000000000000000"
-/* Followed by a FILEID: the settings of a bucket. */
+/* Key prefix of an S3 bucket's settings record; the bucket's FILEID follows. */
 #define KEY_BUCKETS ".toystore/buckets/"
 
 /* In the flags of a file record: the file is a part of the version store, or an unchanged copy of a
@@ -47,29 +48,31 @@ uint8_t annex_list_name_last_byte(struct slice name);
 #define FLAG_VERSIONED (1U << 7)
 static_assert((FLAG_VERSIONED & DIRECTORY_DELEGATED) == 0, "a bucket is not delegated");
 
-/* The entry of a version list has the flag too, and in `rdev` a *tally* of the data files that the
- * list names. A tally and a twin number both begin with the *slot* of their key, a short hash, so a
- * check compares lists with data files without reading either. */
+/* The number of data files that a version list names. The list's directory entry has
+ * FLAG_VERSIONED, and this *tally* in `rdev`. A tally and a twin number both begin with the *slot*
+ * of their key, a short hash, so a check compares lists with data files without reading either. */
 struct version_tally {
-    uint32_t needed;  /* data files that must exist */
-    uint32_t allowed; /* these, and those of unfinished changes */
+    uint32_t needed;  /* number of version data files that must exist */
+    uint32_t allowed; /* number that may exist: `needed` plus those of unfinished changes */
 };
 
 uint64_t version_twin(struct slice key, struct op_id identity);
 uint64_t version_tally_pack(struct slice key, struct version_tally tally);
 struct version_tally version_tally_unpack(uint64_t rdev);
-uint16_t version_slot(uint64_t rdev); /* of a tally or a twin number */
+/* Returns the key hash with which a packed tally or a twin number begins. */
+uint16_t version_slot(uint64_t rdev);
 
-/* A check reports a slot whose lists and data files differ with a key that begins like this, and
- * as this name in the bucket. */
+/* Key prefix, and name within the bucket, under which a check reports a key hash (slot) whose
+ * version lists and data files disagree. */
 #define VERSION_SLOT_KEY  ".toystore/slots/"
 #define VERSION_SLOT_NAME "?versions"
 
-/* The `want` of a check's finding CHECK_UNREACHABLE_FILE. Only the first kind is damage. */
+/* The kind of a file record without a name, in `want` of the finding CHECK_UNREACHABLE_FILE. Only
+ * NAMELESS_FILE counts as damage. */
 enum nameless_kind {
     NAMELESS_FILE,
-    NAMELESS_VERSION,          /* it has FLAG_VERSIONED */
-    NAMELESS_VERSION_OF_WRITER /* likewise, and the session that created it is still running */
+    NAMELESS_VERSION,          /* a file of the version store: it has FLAG_VERSIONED */
+    NAMELESS_VERSION_OF_WRITER /* has FLAG_VERSIONED, and the session that created it still runs */
 };
 
 /* In a sum_item, the twin number precedes the FILEID, as an op id without a session. In a

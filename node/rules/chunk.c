@@ -1,4 +1,4 @@
-/* chunk: see chunk.h. */
+/* Decodes, splits and compares the records of immutable keys; see chunk.h. */
 #include "rules/chunk.h"
 
 #include "base/bulk.h"

@@ -1,5 +1,6 @@
-/* chunk: the forms of an immutable key's record (PROTOCOL 8). A *plain* record has its value. A
- * *head* has only the value's size and checksum. Either may be marked with the time of deletion. */
+/* chunk: the forms of an immutable key's record (protocol/chunks.md#heads-and-bodies). A *plain*
+ * record has its value. A *head* has only the value's size and checksum. Either may be marked with
+ * the time of deletion. */
 #ifndef TOYSTORE_RULES_CHUNK_H
 #define TOYSTORE_RULES_CHUNK_H
 
@@ -18,7 +19,7 @@ uint64_t chunk_body_size(struct slice bytes);
 bool chunk_split(struct arena *arena, struct slice bytes, size_t body_min, struct slice *ret_head,
                  struct slice *ret_body);
 
-/* Returns the record that a reader gets for `head` and `body`. It borrows from both. */
+/* Combines a chunk's `head` and `body` into the record that a reader gets. It borrows from both. */
 struct record chunk_join(const struct record *head, struct slice body);
 
 /* Returns true if `body` has the size and checksum that `head` names. */
@@ -40,10 +41,11 @@ bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint
 bool chunk_unframe(struct arena *arena, struct record *record);
 
 /* Computes the checksums of the large values in a received message, so that decoding it later reads
- * none of their bytes (base/bulk.h). It judges nothing, and takes any bytes. */
+ * none of their bytes (base/bulk.h). It validates nothing, and accepts any bytes. */
 void chunk_checksum_ahead(struct slice message);
 
-/* Returns the record with its time of deletion set, or with 0 removed, encoded in `arena`. */
+/* Returns the chunk record `bytes` with its deletion time set to `deleted_us`, or cleared if that
+ * is 0. The result is encoded in `arena`. */
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us);
 
 /* Returns the hash of any encoded record for Merkle trees. A head has the hash of its plain record,

@@ -16,7 +16,7 @@ enum {
     CONTENT_VERSION_MASK = (1 << 19) - 1
 };
 
-/* A directory has none, and uses these bits as flags. */
+/* Returns a file's content version. Returns 0 for a directory, which uses these bits as flags. */
 static inline uint32_t content_version_of(const struct toystore_attributes *attributes)
 {
     if (S_ISDIR(attributes->mode))

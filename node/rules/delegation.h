@@ -1,4 +1,6 @@
-/* delegation: the flags and keys that delegations of new directories use (PROTOCOL 17). */
+/* delegation: the flags and keys of delegations, which let one mount (the *holder*) change a new
+ * directory locally and publish its *backlog* of changes later. Any other client is a *visitor*
+ * (protocol/delegations.md#guarantees). */
 #ifndef TOYSTORE_RULES_DELEGATION_H
 #define TOYSTORE_RULES_DELEGATION_H
 
@@ -29,15 +31,18 @@
 
 /* Keys that store nothing. The holder's node answers a GET of them from its file layer. */
 
-/* Ends all delegations. OK once the backlog is published. */
+/* A GET of this key ends all delegations, and returns OK once the deferred changes are
+ * published. */
 #define KEY_DELEGATION_END ".toystore/delegation/end"
-/* OK, once, if the file `attributes.file`, an entry of that directory, or a file at the key in the
- * request's value has lost a race. */
+/* A GET of this key returns OK, once, if the file `attributes.file`, an entry of that directory, or
+ * a file at the key in the request's value has lost a race. */
 #define KEY_DELEGATION_LOST ".toystore/delegation/lost"
-/* The value is the key of the conflict file that the file `attributes.file` has become. */
+/* A GET of this key returns the key of the conflict file that the file `attributes.file` has
+ * become. */
 #define KEY_DELEGATION_MOVED ".toystore/delegation/moved"
 
-/* Returns true for the record of a directory that a visitor must not enter yet. */
+/* Returns true for the record of a directory that is still delegated, so that other clients must
+ * not enter it yet. */
 static inline bool directory_is_delegated(enum toystore_kind kind,
                                           const struct toystore_attributes *attributes)
 {

@@ -1,4 +1,4 @@
-/* electorate: the arithmetic of quorums (PROTOCOL 1 words). */
+/* electorate: the arithmetic of quorums (protocol/terms.md#layouts-and-quorums). */
 #include "rules/electorate.h"
 
 static unsigned min_unsigned(unsigned a, unsigned b)
@@ -11,7 +11,8 @@ static unsigned max_unsigned(unsigned a, unsigned b)
     return a > b ? a : b;
 }
 
-/* Members that are gone for ever leave no quorum larger than what is left (PROTOCOL 7 gone). */
+/* Members that are gone for ever leave no quorum larger than what is left
+ * (protocol/fault-tolerance.md#permanent-removal). */
 static void cap_quorums(struct electorate *electorate, unsigned at)
 {
     unsigned cap = max_unsigned(electorate->layouts[at].left, 1);

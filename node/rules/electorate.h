@@ -1,5 +1,6 @@
 /* electorate: the owners of a partition in every live layout, and which sets of them are a quorum
- * (PROTOCOL 1). A set is a mask over `members`; a quorum must be one in EACH live layout. */
+ * (protocol/terms.md#layouts-and-quorums). A set is a mask over `members`; a quorum must be one in
+ * EACH live layout. */
 #ifndef TOYSTORE_RULES_ELECTORATE_H
 #define TOYSTORE_RULES_ELECTORATE_H
 
@@ -34,15 +35,16 @@ void electorate_init(struct electorate *electorate, const struct layout *oldest,
                      const struct layout *newest, uint32_t partition, unsigned request_w,
                      unsigned request_r);
 /* All members of one layout (the first ELECTORATE_MAX by rank when there are more), every quorum a
- * majority: who chooses the next layout (PROTOCOL 7 choose). */
+ * majority: who chooses the next layout (protocol/rebalancing.md#choosing-a-layout). */
 void electorate_init_members(struct electorate *electorate, const struct layout *layout,
                              uint32_t partition);
 int electorate_index(const struct electorate *electorate, node_id id); /* -1: not in it */
 bool electorate_has(const struct electorate *electorate, uint32_t mask, enum quorum quorum);
 /* May a put be acknowledged that wants `w` copies? q, and w of each layout or all that are left. */
 bool electorate_enough(const struct electorate *electorate, uint32_t mask, unsigned w);
-/* Returns true if `mask` makes a file chunk safe (PROTOCOL 25). That is QUORUM_BODIES of data
- * replicas. A layout's witness counts too once its other replicas are all in `mask` or `down`. */
+/* Returns true if `mask` makes a file chunk safe (protocol/witnesses.md#standing-in). That is
+ * QUORUM_BODIES of data replicas. A layout's witness counts too once its other replicas are all in
+ * `mask` or `down`. */
 bool electorate_has_bodies(const struct electorate *electorate, uint32_t mask, uint32_t down);
 /* Can `mask` plus all of `open` still become that quorum? */
 bool electorate_can(const struct electorate *electorate, uint32_t mask, uint32_t open,

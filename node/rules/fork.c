@@ -1,4 +1,4 @@
-/* fork: see fork.h. */
+/* Merges two records of one key whose histories have diverged; see fork.h. */
 #include "rules/fork.h"
 
 #include "rules/admin_list.h"

@@ -1,4 +1,4 @@
-/* fork_file: see fork_file.h. */
+/* Compares two diverged versions of one file; see fork_file.h. */
 #include "rules/fork_file.h"
 
 #include "rules/content_version.h"
@@ -14,7 +14,7 @@ static bool begins_with(struct slice whole, struct slice start)
 /* The part of a record's own extents that is still to be compared. */
 struct extent_reader {
     struct file_pieces pieces;
-    struct file_extent extent; /* size 0: there is no further one */
+    struct file_extent extent; /* the current extent; its size is 0 after the last one */
 };
 
 static void reader_skip(struct extent_reader *reader, uint32_t size)

@@ -1,6 +1,7 @@
-/* fork_file: compares two versions of one file from the two histories of a fork (PROTOCOL 7,
- * "Forks"). Both are inline files, or both are file records. Their common ancestor is not known, so
- * the rules use only the contents, the content versions and the mtimes. */
+/* fork_file: compares two versions of one file from the two histories of a fork
+ * (protocol/forks.md#modes-and-owners). Both are inline files, or both are file records. Their
+ * common ancestor is not known, so the rules use only the contents, the content versions and the
+ * mtimes. */
 #ifndef TOYSTORE_RULES_FORK_FILE_H
 #define TOYSTORE_RULES_FORK_FILE_H
 
@@ -14,12 +15,12 @@ bool fork_file_includes(const struct version *one, const struct version *other);
  * attributes or names. This is never true in both directions. */
 bool fork_file_has_last_write(const struct version *one, const struct version *other);
 
-/* Which of two versions of one file or directory has the permissions that are to stay: the mode,
- * the owner, and a directory's extended attributes. */
+/* Which of two diverged versions of a file or directory supplies the permissions after a merge: the
+ * mode, the owner, and a directory's extended attributes. */
 enum fork_access {
-    ACCESS_OF_WINNER, /* also if they are equal */
-    ACCESS_OF_LOSER,  /* it has had a chmod or chown, and the winner has the last write */
-    ACCESS_UNKNOWN    /* both may have been changed */
+    ACCESS_OF_WINNER, /* keep the winning version's permissions; also if both are equal */
+    ACCESS_OF_LOSER,  /* the loser had a chmod or chown, and the winner has the last write */
+    ACCESS_UNKNOWN    /* the permissions may have changed in both versions */
 };
 
 enum fork_access fork_file_access(const struct version *winner, const struct version *loser);

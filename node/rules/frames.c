@@ -1,4 +1,4 @@
-/* frames: see frames.h. */
+/* Compresses and checksums a chunk in frames of 64 KiB; see frames.h. */
 #include "rules/frames.h"
 
 #include "base/byte_order.h"
@@ -7,7 +7,8 @@
 #include <toystore/toystore.h>
 #include <zstd.h>
 
-enum { TABLE_HEAD = 4, TABLE_ENTRY = 6, LEVEL = 1, LEAST_GAIN = 8 /* an eighth */ };
+/* A frame is compressed only if that saves 1/LEAST_GAIN of its size. */
+enum { TABLE_HEAD = 4, TABLE_ENTRY = 6, LEVEL = 1, LEAST_GAIN = 8 };
 
 static size_t frame_count(size_t value_size)
 {

@@ -20,12 +20,13 @@ struct slice frames_encode(struct arena *arena, struct slice value, bool compres
 
 /* The frames that contain a range of the value. */
 struct frame_span {
-    size_t first, count;                 /* frames */
-    uint64_t stored_offset, stored_size; /* where they lie in the stored form */
-    uint64_t skip, size;                 /* the range within them, cut at the value's end */
+    size_t first, count;                 /* index of the first frame, and number of frames */
+    uint64_t stored_offset, stored_size; /* byte range of these frames in the stored form */
+    uint64_t skip, size; /* requested bytes within the decoded frames, cut at the value's end */
 };
 
-/* Returns false if the table is malformed, or describes more than TOYSTORE_VALUE_SIZE_MAX bytes. */
+/* Finds the frames that contain `size` bytes at `offset` of the value. Returns false if the table
+ * is malformed, or describes more than TOYSTORE_VALUE_SIZE_MAX bytes. */
 bool frames_span(struct slice table, uint64_t offset, uint64_t size, struct frame_span *ret_span);
 
 /* Like frames_span(), but also returns false unless the span is a proper, non-empty part of a

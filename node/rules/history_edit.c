@@ -12,7 +12,7 @@ enum {
     /* The logical clock runs no further past the last closed minute than this while it has an
      * offset to give up. */
     OPEN_MINUTES = 3,
-    ABANDONED_S = 120,      /* a confirmed snapshot that is still not sealed has lost its node */
+    ABANDONED_S = 120,      /* after this long, an unsealed confirmed snapshot has lost its node */
     V4_READY_SIXTIETHS = 35 /* protocol version 4 lists a minute once its longest put has ended */
 };
 

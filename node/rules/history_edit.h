@@ -1,6 +1,6 @@
-/* history_edit: every change that can be made to the history settings (PROTOCOL 12). Pure. The
- * caller reads the record, calls history_begin_edit(), applies a function and writes the record
- * back with a conditional put.
+/* history_edit: every change that can be made to the history settings
+ * (protocol/snapshots.md#settings). Pure. The caller reads the record, calls history_begin_edit(),
+ * applies a function and writes the record back with a conditional put.
  *
  * Invariant: a snapshot is only ever listed for a time that was after closed_us when it was added:
  * a full minute, a full second beyond the horizon of all older settings, or a time that all storage
@@ -10,7 +10,8 @@
 
 #include "rules/history_settings.h"
 
-/* Why a change was not made. The settings are then unchanged. */
+/* The result of an edit of the snapshot settings. Any value but HISTORY_DONE leaves them
+ * unchanged. */
 enum history_refusal {
     HISTORY_DONE,
     HISTORY_IS_OFF,
@@ -18,7 +19,7 @@ enum history_refusal {
     HISTORY_TOO_MANY_NAMES,
     HISTORY_TOO_MANY_VERSIONS, /* the schedule, names and holds together exceed SNAPSHOTS_MAX */
     HISTORY_TOO_MANY_HOLDS,
-    HISTORY_CLOSED, /* the time is not after closed_us; choose a later one */
+    HISTORY_CLOSED, /* the snapshot's time is not after closed_us; choose a later one */
     HISTORY_NO_SUCH_SNAPSHOT
 };
 
@@ -48,9 +49,10 @@ uint64_t history_logical_us(uint64_t minute_us, uint64_t closed_us, uint64_t off
 
 struct history_clocks {
     uint64_t wall_us;    /* the cluster's wall clock */
-    uint64_t aged_us;    /* the same for expiry: it follows a forward jump only slowly */
-    uint64_t highest_us; /* the highest stamp of any storage node */
-    uint64_t sealed_us;  /* the full minute that enough replicas have fenced; 0: none */
+    uint64_t aged_us;    /* wall clock used for expiry, which follows a forward jump only slowly */
+    uint64_t highest_us; /* highest version timestamp of any storage node */
+    /* The full minute for which enough replicas refuse earlier writes; 0 if none. */
+    uint64_t sealed_us;
 };
 
 /* Returns true if stamps or closed minutes are so far ahead of the logical clock that the offset
@@ -62,14 +64,17 @@ bool history_is_behind(const struct history_settings *settings, uint64_t wall_us
  * holds. Returns false if there was nothing to do. */
 bool history_advance(struct history_settings *settings, const struct history_clocks *clocks);
 
-/* Returns the last awaited second up to the logical time `until_us`, or 0. */
+/* Returns the time of the last SNAPSHOT_AWAITED snapshot at a full second up to the logical time
+ * `until_us`, or 0. */
 uint64_t history_awaited_second(const struct history_settings *settings, uint64_t until_us);
-/* Lists the awaited seconds up to `sealed_us`. Returns false if there are none. */
+/* Seals, and so lists, the SNAPSHOT_AWAITED snapshots at full seconds up to `sealed_us`. Returns
+ * false if there are none. */
 bool history_list_seconds(struct history_settings *settings, uint64_t sealed_us, uint64_t wall_us);
 
 /* ---- named snapshots and holds ---- */
 
-/* A name, or a hold if `name` is empty. */
+/* Identifies the reference that keeps a snapshot: a name or, if `name` is empty, a hold by
+ * `holder`. */
 struct snapshot_owner {
     const char *name;
     struct session holder;
@@ -89,7 +94,7 @@ struct snapshot history_next_minute(const struct history_settings *settings, uin
 struct snapshot history_next_second(const struct history_settings *settings,
                                     const struct snapshot_owner *owner, uint64_t now_us,
                                     uint64_t lead_us);
-/* Checks whether history_add() would find room for one more snapshot. */
+/* Returns HISTORY_DONE if history_add() has room for one more snapshot, or else the refusal. */
 enum history_refusal history_check_add(const struct history_settings *settings,
                                        const struct snapshot_owner *owner);
 /* Adds `snapshot`, which is not sealed yet, as a complete one, or shares the awaited one that has
@@ -98,8 +103,9 @@ enum history_refusal history_add(struct history_settings *settings,
                                  const struct snapshot_owner *owner, struct snapshot snapshot);
 /* Marks the confirmed snapshot at `at_us` as sealed, which makes it listed and readable. */
 enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us);
-/* Marks the confirmed snapshot at `at_us` as awaited, which leaves it to the keeper. Refuses unless
- * `owner` still has it: after a release, another node may have recorded the same second. */
+/* Marks the confirmed snapshot at `at_us` as awaited, so that the snapshot keeper seals it later.
+ * Refuses unless `owner` still has it: after a release, another node may have recorded the same
+ * second. */
 enum history_refusal history_await(struct history_settings *settings,
                                    const struct snapshot_owner *owner, uint64_t at_us);
 /* Removes a snapshot with its names and holds. */
@@ -123,9 +129,9 @@ void history_unhold(struct history_settings *settings, const struct session *hol
 /* Returns the number of minutes that a hold on a snapshot lasts without renewal. */
 uint32_t history_hold_minutes(const struct history_settings *settings);
 
-/* An *undo* is a hold that nobody renews, and that lasts for a day. Its holder is derived from the
- * path of the tree that was removed after the snapshot. Undos leave room for other snapshots, and
- * are otherwise refused with HISTORY_TOO_MANY_VERSIONS. */
+/* An *undo* is a hold that no process renews, and that lasts for a day. Its holder is derived from
+ * the path of the tree that was removed after the snapshot. Undos leave room for other snapshots,
+ * and are otherwise refused with HISTORY_TOO_MANY_VERSIONS. */
 bool history_has_room_for_undo(const struct history_settings *settings);
 enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
                                            struct slice path);

@@ -1,4 +1,5 @@
-/* The list of snapshots in the settings, for the files that implement history_edit.h. Pure. */
+/* Helpers for the list of snapshots in struct history_settings, private to the implementation of
+ * history_edit.h. Pure. */
 #ifndef TOYSTORE_RULES_HISTORY_LIST_H
 #define TOYSTORE_RULES_HISTORY_LIST_H
 

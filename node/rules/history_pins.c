@@ -8,11 +8,12 @@
 #include <stdio.h>
 
 enum {
-    SHARED_LATER_S = 2, /* a request rather waits this much longer than take a second of its own */
+    /* Extra wait that a request accepts in order to share an awaited snapshot. */
+    SHARED_LATER_S = 2,
     HOLD_MINUTES = 10,
     UNDO_MINUTES = 24 * 60 + 1,
-    UNDO_LEAVES_FREE = 16, /* snapshots, for backups, mirrors and names */
-    HOLD_S = 30            /* at least, where minutes are short */
+    UNDO_LEAVES_FREE = 16, /* snapshot slots that undos leave free for backups, mirrors and names */
+    HOLD_S = 30            /* shortest duration of a hold, if the cluster's minutes are shortened */
 };
 
 static bool can_pin_one_more(const struct history_settings *settings)

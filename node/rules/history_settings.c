@@ -1,4 +1,4 @@
-/* history_settings: see history_settings.h. */
+/* Encodes, decodes and queries the cluster's snapshot settings; see history_settings.h. */
 #include "rules/history_settings.h"
 
 #include "base/utc.h"

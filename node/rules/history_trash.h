@@ -1,5 +1,5 @@
-/* history_trash: the holds for the *trash snapshot* of a removal (PROTOCOL 27). Pure; the rules of
- * history_edit.h apply.
+/* history_trash: the holds for the *trash snapshot* of a removal
+ * (protocol/trees.md#trash-snapshots). Pure; the rules of history_edit.h apply.
  *
  * The *undo snapshot* of `toystore rm -r` precedes the removal, so it lacks the last changes of the
  * tree. The trash snapshot follows the move into the trash, and precedes the first deletion. A hold
@@ -10,7 +10,8 @@
 
 #include "rules/history_edit.h"
 
-/* In the first three states, no process may delete anything from the tree. */
+/* The progress of the snapshot of a tree in the trash. In the states DUE, UNSEALED and UNCOMPARED,
+ * no process may delete anything from the tree. */
 enum trash_snapshot_state {
     TRASH_SNAPSHOT_DUE,
     TRASH_SNAPSHOT_UNSEALED,
@@ -22,14 +23,16 @@ enum trash_snapshot_state {
 
 struct trash_snapshot_status {
     enum trash_snapshot_state state;
-    uint64_t undo_time_us, trash_time_us; /* the labels of the two snapshots, or 0 */
+    /* Wall-clock labels of the snapshots before and after the move to the trash; 0 if absent. */
+    uint64_t undo_time_us, trash_time_us;
 };
 
 struct trash_snapshot_status history_trash_status(const struct history_settings *settings,
                                                   uint64_t id);
-/* Returns the id of the tree if `hold` is a marker, or else 0. */
+/* Returns the trash id of the removed tree if `hold` is the marker on its undo snapshot; else 0. */
 uint64_t history_trash_marked_id(const struct snapshot_hold *hold);
-/* Returns true if a trash snapshot is held that its comparison may still release. */
+/* Returns true if a trash snapshot is held that may still be released, because its tree has not
+ * been compared with the undo snapshot yet. */
 bool history_trash_may_release(const struct history_settings *settings);
 
 /* Puts the marker on the undo snapshot `at_us`, which makes the state DUE. */
@@ -38,7 +41,8 @@ enum history_refusal history_trash_mark(struct history_settings *settings, uint6
 /* Makes `at_us` the trash snapshot. Refuses with HISTORY_CLOSED unless the state is DUE. */
 enum history_refusal history_trash_hold(struct history_settings *settings, uint64_t id,
                                         uint64_t at_us);
-/* Changes one of the first three states to KEPT, MISSED or NONE. Returns false in another state. */
+/* Ends the state DUE, UNSEALED or UNCOMPARED of a trash snapshot with `state`: KEPT, MISSED or
+ * NONE. Returns false if it is in another state. */
 bool history_trash_settle(struct history_settings *settings, uint64_t id,
                           enum trash_snapshot_state state);
 /* Releases the trash snapshots that belong to the undo snapshot `at_us`, and their markers. */

@@ -1,6 +1,6 @@
-/* interruption: for how long the work of an interrupted check or repair counts (PROTOCOL 19,
- * "Checkpoints"). The limit grows with the work, so that a short job measures everything again, and
- * one that gets an hour each night comes to an end. */
+/* interruption: decides whether an interrupted check or repair may resume from its checkpoint
+ * (protocol/checks.md#checkpoints). The limit grows with the work, so that a short job measures
+ * everything again, and one that gets an hour each night comes to an end. */
 #ifndef TOYSTORE_RULES_INTERRUPTION_H
 #define TOYSTORE_RULES_INTERRUPTION_H
 
@@ -8,19 +8,19 @@
 
 enum { PAUSE_PER_WORK = 32, PAUSE_MAX_S = 3 * 86400 };
 
-/* The times are the cluster's, and `worked_us` is measured. */
+/* When a check or repair began and was last active, in cluster time, and how long it has worked. */
 struct job_times {
     uint64_t began_us, active_us, worked_us;
 };
 
 /* A repair whose result no command has reported yet. */
 struct open_round {
-    struct job_times times; /* zero: there is none */
-    bool has_damage;        /* it has found corrupt data that is not repaired */
+    struct job_times times; /* timing of the repair; zero if no repair is open */
+    bool has_damage;        /* true if the repair found corrupt data that is still unrepaired */
 };
 
-/* Returns true if the job may continue at `now_us`. After a clock was set back, its age is unknown.
- */
+/* Returns true if an interrupted job may resume at `now_us`. It may not after a clock was set back,
+ * because its age is then unknown. */
 static inline bool job_may_continue(const struct job_times *times, uint64_t now_us)
 {
     uint64_t skew_us = 1000000; /* between the estimates of two processes */
@@ -29,8 +29,9 @@ static inline bool job_may_continue(const struct job_times *times, uint64_t now_
            now_us <= times->began_us + (1 + PAUSE_PER_WORK) * times->worked_us;
 }
 
-/* Returns the number of keys below which a job starts again. `buffer_size` is that of the sorters,
- * or 0 for the default; a small one stands for a large store. */
+/* Returns the number of keys below which an interrupted job restarts instead of resuming.
+ * `buffer_size` is that of the sorters, or 0 for the default; a small one stands for a large
+ * store. */
 static inline uint64_t job_keys_min(uint32_t buffer_size)
 {
     return max_u64((buffer_size != 0 ? buffer_size : SCRATCH_BUFFER_SIZE) / 128, 16);

@@ -207,8 +207,8 @@ bool judge_own_sibling(const struct record *base, const struct judge_put *put)
     return false;
 }
 
-/* PROTOCOL 8: of the base's covers those of an older era than the partition was collected in are
- * left out: what they cover is nowhere any more. */
+/* protocol/tombstones.md#covered-sloppy-puts: of the base's covers those of an older era than the
+ * partition was collected in are left out: what they cover is nowhere any more. */
 static void cover_base(struct arena *arena, const struct version *base, const struct judge_put *put,
                        struct version *version)
 {
@@ -220,8 +220,8 @@ static void cover_base(struct arena *arena, const struct version *base, const st
     covers_add(arena, version, kept, count);
 }
 
-/* PROTOCOL 2: the base's covers, the sloppy puts that the caller named, and their covers. A put
- * with a condition also names all visible sloppy tombstones. */
+/* protocol/records.md#fields: the base's covers, the sloppy puts that the caller named, and their
+ * covers. A put with a condition also names all visible sloppy tombstones. */
 static void cover_named(struct arena *arena, const struct record *base, const struct judge_put *put,
                         struct version *version)
 {
@@ -345,7 +345,7 @@ static bool has_read(const struct version *version, const struct op_id *op)
 }
 
 /* An op that a version covers is never applied. Only an unconditional put that was read counts as
- * done: a sloppy writer also reads accepts that lose later (PROTOCOL 4, "Retries"). */
+ * done: a sloppy writer also reads accepts that lose later (protocol/exclusive-put.md#retries). */
 static bool is_covered(const struct record *base, const struct judge_put *put,
                        struct judgement *ret)
 {

@@ -1,5 +1,5 @@
-/* judge: what a put does to a key's record (PROTOCOL 4, judge): a pure function of the op and what
- * the owners showed. */
+/* judge: what a put does to a key's record (protocol/exclusive-put.md#a-full-round): a pure
+ * function of the op and what the owners showed. */
 #ifndef TOYSTORE_RULES_JUDGE_H
 #define TOYSTORE_RULES_JUDGE_H
 
@@ -18,7 +18,9 @@ struct judge_put {
     struct slice value, extra;
     node_id node;         /* the coordinator, for display */
     struct era era;       /* of the coordinator's view */
-    struct era collected; /* what covers of an older era cover has left all disks (PROTOCOL 8) */
+    /* What covers of an older era cover has left all disks
+     * (protocol/tombstones.md#covered-sloppy-puts). */
+    struct era collected;
     const struct old_version_rules *past; /* NULL: it is not kept */
 };
 
@@ -30,7 +32,9 @@ enum verdict {
     VERDICT_TOO_LATE, /* never applied */
     VERDICT_SESSION,  /* never applied in this session: it would stand for a sibling that stays */
     VERDICT_TOO_LARGE,
-    VERDICT_COPY /* not yet: `copy` must be stored first, since a moment shows it (PROTOCOL 12) */
+    /* Not yet: `copy` must be stored first, since a moment shows it
+     * (protocol/snapshots.md#large-old-values). */
+    VERDICT_COPY
 };
 
 struct judgement {
@@ -56,7 +60,8 @@ void judge_unchanged(const struct record *base, const struct judge_put *put, str
 bool judge_whole(const struct judge_put *put);
 
 /* Stands a visible sibling of the op's own session beside what the put replaces? A later op of a
- * session stands for all its earlier ones (PROTOCOL 1): this one needs another session. */
+ * session stands for all its earlier ones (protocol/terms.md#sessions-and-op-ids): this one needs
+ * another session. */
 bool judge_own_sibling(const struct record *base, const struct judge_put *put);
 
 /* The version that a change makes of what is visible; covers are the caller's. OK, or a refusal. */

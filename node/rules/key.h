@@ -64,8 +64,8 @@ struct op_id op_of_text(struct slice text);
 /* The name of the chunk or page that has this key; zero for any other key. */
 struct op_id key_part_name(struct slice key);
 
-/* The key below which the entries of a directory stand (PROTOCOL 11); the rest is what its record at
- * `key` says. */
+/* The key below which the entries of a directory stand (protocol/directory-rename.md#prefixes); the
+ * rest is what its record at `key` says. */
 void key_entries(struct buf *out, struct slice key, uint32_t flags, const struct op_id *file,
                  struct slice value);
 

@@ -1,4 +1,4 @@
-/* key_suffix: see key_suffix.h. */
+/* Builds substitute keys for entries whose own name is taken; see key_suffix.h. */
 #include "rules/key_suffix.h"
 
 #include "base/utf8.h"

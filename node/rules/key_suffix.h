@@ -1,4 +1,5 @@
-/* Names for what cannot have its own name, such as NAME.conflict-... and NAME.restored-... */
+/* key_suffix: builds substitute keys, such as NAME.conflict-... and NAME.restored-..., for entries
+ * whose own name is taken. */
 #ifndef TOYSTORE_RULES_KEY_SUFFIX_H
 #define TOYSTORE_RULES_KEY_SUFFIX_H
 
@@ -6,7 +7,8 @@
 
 /* Returns `key` followed by `suffix`. The last component is shortened if it would be too long. */
 struct blob *key_with_suffix(struct slice key, const char *suffix);
-/* Returns the key of a recreated directory whose last name, `key`, is taken (PROTOCOL 11). */
+/* Returns the key of a recreated directory whose last name, `key`, is taken
+ * (protocol/directory-rename.md#removed-parents). */
 struct blob *key_restored(struct slice key, uint64_t number);
 
 #endif

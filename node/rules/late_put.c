@@ -1,4 +1,4 @@
-/* late_put: see late_put.h. */
+/* Keeps sealed snapshots unchanged when a put turns up late; see late_put.h. */
 #include "rules/late_put.h"
 
 static bool is_sealed(const struct record *record, uint64_t fence_us)

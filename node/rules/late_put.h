@@ -1,5 +1,5 @@
 /* late_put: keeps a sealed snapshot unchanged when a put that was stamped before it turns up
- * afterwards (PROTOCOL 12). Pure.
+ * afterwards (protocol/snapshot-sealing.md#late-puts). Pure.
  *
  * A coordinator that stalls or dies can leave a put on a minority of the replicas. Reads of the
  * snapshot may have missed that put, so the round that completes it must not keep its stamp. */
@@ -22,12 +22,14 @@ bool late_put_needs_round(const struct electorate *electorate, node_id from,
 
 /* ---- from protocol version 6 ---- */
 
-/* What a replica's promise says about its copy of the partition. */
+/* How far a replica has audited its copy of a partition for snapshots, as its Paxos promise
+ * reports. */
 struct audit_progress {
-    uint64_t audited_us;   /* it has audited the partition up to this time */
-    uint64_t unaudited_us; /* snapshots up to this time may have been listed without its audit */
-    bool caught_up;        /* in the era of the round */
-    bool recovering;       /* it has promised nothing, because it has lost state */
+    uint64_t audited_us; /* snapshot time up to which the replica has audited the partition */
+    /* Snapshots up to this time may have been listed without the replica's audit. */
+    uint64_t unaudited_us;
+    bool caught_up;  /* true if the replica has caught up in the era of the Paxos round */
+    bool recovering; /* true if the replica has lost state, and so has promised nothing */
 };
 
 /* Returns true if a replica that has audited up to `audited_us` must not put `incoming` in place of
@@ -40,20 +42,23 @@ bool late_put_agrees(const struct record *own, bool chosen, const struct record 
                      uint64_t at_us);
 
 enum late_verdict {
-    LATE_PROVEN,   /* the base was chosen, and its stamp is now final */
-    LATE_UNPROVEN, /* it may be accepted, but nothing may be built on it before it is chosen */
-    LATE_UNDECIDED /* more replicas must promise */
+    LATE_PROVEN, /* the round's base record was chosen, and its timestamp is now final */
+    /* The base record may be accepted, but no put may build on it until it is chosen. */
+    LATE_UNPROVEN,
+    LATE_UNDECIDED /* more replicas must promise before the round can decide */
 };
 
-/* What a round knows besides the records. `progress` is indexed like the tally's votes. */
+/* The inputs of late_put_judge() besides the replicas' records. `progress` is indexed like the
+ * tally's votes. */
 struct late_evidence {
     const struct audit_progress *progress;
     struct era era;
     uint64_t fence_us;
-    struct ballot chosen; /* one that the coordinator has seen chosen, or zero */
+    struct ballot chosen; /* a ballot that the coordinator has seen chosen, or zero */
 };
 
-/* Decides about tally->base. If a replica has audited its stamp without it, restamps it. */
+/* Decides whether a Paxos round's merged record, tally->base, is known to be chosen. Gives it a new
+ * timestamp if a replica has audited its old one without finding the record. */
 enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence *evidence,
                                  const struct old_version_rules *rules);
 

@@ -1,5 +1,5 @@
-/* layout: who owns what (PROTOCOL 1). Pure: a layout is a numbered list of storing
- * members; the ring follows from it alone, in integers, equal on every machine.
+/* layout: who owns what (protocol/terms.md#layouts-and-quorums). Pure: a layout is a numbered list
+ * of storing members; the ring follows from it alone, in integers, equal on every machine.
  *
  * Source: Dynamo 4.2-4.3 (partitioning, preference lists), with weighted rendezvous hashing in
  * place of tokens: each partition ranks all members, zones first; the first N own it. */
@@ -25,7 +25,8 @@ struct layout_member {
     bool gone; /* removed by force: counts as away for ever */
     char zone[ZONE_SIZE_MAX + 1];
     uint8_t point; /* in a layout with a stripe: which shard of a chunk it stores (shards.h) */
-    bool witness;  /* stores no bodies of file chunks (PROTOCOL 25); else it is a data node */
+    /* Stores no bodies of file chunks (protocol/witnesses.md#roles); else it is a data node. */
+    bool witness;
 };
 
 struct layout {

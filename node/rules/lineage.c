@@ -1,4 +1,4 @@
-/* lineage: see lineage.h. */
+/* Decides whether to adopt a peer's cluster history after a restore; see lineage.h. */
 #include "rules/lineage.h"
 
 #include "base/hash.h"

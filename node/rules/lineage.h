@@ -1,6 +1,6 @@
 /* lineage: whether a member may take layouts and removals from a peer, or must keep that peer out
- * because it may be left over from a history that a restore has abandoned (PROTOCOL 7, "Abandoned
- * histories"). */
+ * because it may be left over from a history that a restore has abandoned
+ * (protocol/abandoned-histories.md#following-a-peer). */
 #ifndef TOYSTORE_RULES_LINEAGE_H
 #define TOYSTORE_RULES_LINEAGE_H
 
@@ -8,17 +8,17 @@
 
 /* The peer's history, compared with this member's. */
 enum lineage_relation {
-    LINEAGE_WITHIN,  /* this member has all of it */
-    LINEAGE_AHEAD,   /* it has a later layout, a further removal or a later protocol version */
-    LINEAGE_REMOVES, /* one of those removals is this member's */
-    LINEAGE_FORKED   /* its newest layout is not this member's layout of that number */
+    LINEAGE_WITHIN, /* this member already has all of the peer's cluster history */
+    LINEAGE_AHEAD,  /* the peer has a later layout, a further removal or a later protocol version */
+    LINEAGE_REMOVES, /* the peer is ahead, and its history has removed this member */
+    LINEAGE_FORKED   /* the peer's newest layout differs from this member's layout of that number */
 };
 
 /* What the peer remembers of this member's data directory. */
 enum lineage_memory {
-    MEMORY_UNTOLD,  /* the peer has called an address, without knowing the member there */
-    MEMORY_REACHED, /* nothing, or a state that the directory has */
-    MEMORY_LATER    /* a state that the directory lacks: it was restored */
+    MEMORY_UNTOLD,  /* unknown: the peer dialled an address without knowing the member there */
+    MEMORY_REACHED, /* the peer remembers nothing, or a state that this data directory has */
+    MEMORY_LATER    /* the peer remembers a state that this data directory lacks: it was restored */
 };
 
 enum lineage_acquaintance { PEER_IS_STRANGER, PEER_IS_KNOWN, PEER_IS_ALIVE };
@@ -29,27 +29,31 @@ struct lineage_case {
     enum lineage_memory memory;
     enum lineage_acquaintance acquaintance;
     struct {
-        bool vouches;     /* it is a storage node, has started, and no member disputes it */
-        bool lists_self;  /* its newest layout has this member */
-        unsigned size;    /* of that layout */
-        unsigned running; /* those of them that it reaches, with itself and without this member */
+        bool vouches;    /* true if the peer is a started storage node that no member disputes */
+        bool lists_self; /* true if the peer's newest layout includes this member */
+        unsigned size;   /* number of members in the peer's newest layout */
+        /* Members of its newest layout that the peer reaches, with itself but not this member. */
+        unsigned running;
     } peer;
     struct {
-        bool is_sole;      /* this member is all of its newest layout */
-        bool has_resumed;  /* its history has gone on since the state that the peer remembers */
-        bool has_polled;   /* the members of that layout have had time to answer */
-        unsigned size;     /* of that layout */
-        unsigned ahead;    /* those of them that are ahead of this member, as the peer is */
-        unsigned agreeing; /* those that run with this member's history, and were not set back */
+        bool is_sole; /* true if this member is the only one in its newest layout */
+        /* True if this member's history has advanced since the state that the peer remembers. */
+        bool has_resumed;
+        /* True if the members of this member's newest layout have had time to answer. */
+        bool has_polled;
+        unsigned size;  /* number of members in this member's newest layout */
+        unsigned ahead; /* number of layout members whose history is ahead of this member's */
+        /* Number of running layout members that share this member's history and were not rolled
+         * back. */
+        unsigned agreeing;
     } own;
 };
 
 enum lineage_verdict {
-    LINEAGE_ADMITS,  /* there is no reason for doubt */
-    LINEAGE_FOLLOWS, /* there is, but enough members confirm the peer's history */
-    LINEAGE_WAITS,   /* the peer is kept out until they do */
-    LINEAGE_DISPUTES /* the peer is kept out, because this member's history has gone on without it
-                      */
+    LINEAGE_ADMITS,  /* admit the peer: its history is not in doubt */
+    LINEAGE_FOLLOWS, /* adopt the peer's doubtful history: enough members confirm it */
+    LINEAGE_WAITS,   /* keep the peer out until enough members confirm its history */
+    LINEAGE_DISPUTES /* keep the peer out: this member's history has advanced without it */
 };
 
 enum lineage_verdict lineage_judge(const struct lineage_case *facts);

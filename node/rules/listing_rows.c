@@ -1,3 +1,4 @@
+/* Encodes and updates the rows of the directory listing index; see listing_rows.h. */
 #include "rules/listing_rows.h"
 
 #include "rules/annex.h"
@@ -11,7 +12,7 @@ enum {
     TAG_AT = HASH_SIZE + COOKIE_SIZE,
     TAG_DELETED = 'd',
     TAG_SORTED = 's',
-    TAGGED_SIZE = COOKIE_SIZE + 1 /* what a row of the deleted range has more than its main row */
+    TAGGED_SIZE = COOKIE_SIZE + 1 /* extra key bytes of a row in LISTING_DELETED */
 };
 
 /* A sorted row's value has the kind and these flags in one byte, and the file type in another. */

@@ -1,4 +1,5 @@
-/* listing_rows: the rows that TOYSTORE_LISTING has for a key (PROTOCOL 5, "Listings").
+/* listing_rows: a key's rows in the directory listing index, TOYSTORE_LISTING
+ * (protocol/listings.md#the-listing-index).
  *
  * The rows of a directory begin with the hash of its prefix, and form three ranges:
  *
@@ -18,8 +19,9 @@
 
 enum listing_range { LISTING_MAIN, LISTING_DELETED, LISTING_SORTED };
 
-/* The progress of the background job that completes the last two ranges, in TOYSTORE_META: the next
- * key, or LISTING_BUILT, which is no key. Without this row, the job starts from the beginning. */
+/* The progress of the background job that builds LISTING_DELETED and LISTING_SORTED, in
+ * TOYSTORE_META: the next key, or LISTING_BUILT, which is no key. Without this row, the job starts
+ * from the beginning. */
 #define META_LISTING_BUILD "listing-build"
 #define LISTING_BUILT      "/"
 
@@ -38,7 +40,7 @@ bool listing_main_row(struct buf *out, struct slice row);
  * TOYSTORE_FLAG_MOVING. */
 bool listing_row_decode(struct slice row, struct slice value, struct listing *ret);
 
-/* Decodes only the cookie and the name, of a key that no row need have. */
+/* Decodes only the cookie and the name from the key of a listing row. The row need not exist. */
 bool listing_row_decode_name(struct slice row, struct listing *ret);
 
 void listing_position(struct buf *out, struct slice name, bool is_directory);
@@ -46,7 +48,7 @@ bool listing_position_is_directory(struct slice position);
 /* Appends the file name whose S3 sort key is `position`; the reverse of listing_position(). */
 void listing_position_name(struct buf *out, struct slice position);
 
-/* All that decides which rows a key has, and the value of its sorted rows. */
+/* The state of a key that decides which listing rows it has, and the value of its sorted rows. */
 struct listing_state {
     enum { LISTED_UNKNOWN, LISTED_NOT, LISTED_DELETED, LISTED_LIVE } presence;
     uint8_t sorted_value[2];

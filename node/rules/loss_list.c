@@ -1,4 +1,4 @@
-/* loss_list: see loss_list.h. The encoding is MessagePack:
+/* A bounded list of data losses; see loss_list.h. The encoding is MessagePack:
  *
  *   [last number, [[id, number, time, count, cause, member, reason, paths], ...]] */
 #include "rules/loss_list.h"

@@ -1,4 +1,5 @@
-/* loss_list: a bounded list of losses of acknowledged data (PROTOCOL 18). Pure.
+/* loss_list: a bounded list of losses of acknowledged data (protocol/losses.md#recording-a-loss).
+ * Pure.
  *
  * The cluster's record of losses is such a list, and so are the losses that a process has yet to
  * deliver to it. A list that outgrows its bounds first forgets the paths of its oldest losses, and
@@ -22,8 +23,9 @@ enum loss_cause {
 
 enum {
     LOSSES_MAX = 32,
-    LOSS_PATH_BYTES_MAX = 8 << 10,       /* of one loss */
-    LOSS_LIST_PATH_BYTES_MAX = 16 << 10, /* of all, so that the record stays below 32 KiB */
+    LOSS_PATH_BYTES_MAX = 8 << 10, /* most bytes of paths listed for one loss */
+    /* Most bytes of paths in a list; keeps the record below 32 KiB. */
+    LOSS_LIST_PATH_BYTES_MAX = 16 << 10,
     LOSS_WORD_SIZE = 24,
     LOSS_MEMBER_SIZE = 65,
     LOSS_REASON_SIZE = 200,
@@ -32,21 +34,21 @@ enum {
 
 /* The paths that one process has lost for one reason. */
 struct loss {
-    uint64_t id;      /* makes a repeated delivery harmless */
-    uint64_t number;  /* its position in the list's history; a changed loss gets a new one */
-    uint64_t time_us; /* when its first path was found */
-    uint64_t count;   /* of paths, including those that are not listed; only grows */
+    uint64_t id;      /* unique id, which makes a repeated delivery harmless */
+    uint64_t number;  /* sequence number in the list; a changed loss gets a new one */
+    uint64_t time_us; /* time at which the first lost path was found */
+    uint64_t count;   /* number of lost paths, including unlisted ones; only grows */
     char cause[LOSS_WORD_SIZE];
     char member[LOSS_MEMBER_SIZE];
     char reason[LOSS_REASON_SIZE];
-    struct buf paths; /* each ends with a NUL */
+    struct buf paths; /* the listed paths, each terminated by a NUL */
 };
 
-/* A zeroed list is empty. */
+/* A bounded list of data losses. A zeroed list is empty. */
 struct loss_list {
     uint64_t last_number;
     size_t count;
-    struct loss items[LOSSES_MAX + 1]; /* by ascending number; the last is spare */
+    struct loss items[LOSSES_MAX + 1]; /* sorted by ascending number; the last slot is spare */
 };
 
 const char *loss_cause_word(enum loss_cause cause);
@@ -62,9 +64,9 @@ void loss_list_add(struct loss_list *list, const struct loss *like, struct slice
 /* Adds the losses of `from` that `list` lacks, with new numbers. A loss replaces its own earlier
  * state, and an equal report of another process. Returns true if the list has changed. */
 bool loss_list_merge(struct loss_list *list, const struct loss_list *from);
-/* Removes the losses that `delivered` has in their present state. */
+/* Removes from `list` the losses that `delivered` already has in their present state. */
 void loss_list_subtract(struct loss_list *list, const struct loss_list *delivered);
-/* Removes the losses up to `number`, and returns how many those were. */
+/* Removes the losses numbered up to `number`, and returns how many it removed. */
 size_t loss_list_acknowledge(struct loss_list *list, uint64_t number);
 
 void loss_list_encode(const struct loss_list *list, struct buf *out);

@@ -1,5 +1,6 @@
-/* lost_parts: see lost_parts.h. An id is the part of the key's token that decides its partition.
- * Its lowest bit says whether the key is that of a coded chunk. */
+/* The list of lost chunks, pages and records; see lost_parts.h. An id is the part of the key's
+ * token that decides its partition. Its lowest bit says whether the key is that of a coded
+ * chunk. */
 #include "rules/lost_parts.h"
 
 #include "base/byte_order.h"

@@ -1,5 +1,5 @@
 /* lost_parts: the cluster's list of the chunks, pages and records whose loss an administrator has
- * acknowledged (PROTOCOL 18). Pure.
+ * acknowledged (protocol/losses.md#acknowledged-losses). Pure.
  *
  * The list is a sorted sequence of 8-byte ids, big-endian. A part that it lacks, because it is full
  * or malformed, counts as a loss that is not acknowledged. */

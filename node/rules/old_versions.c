@@ -1,5 +1,6 @@
-/* old_versions: see old_versions.h. Each entry of a register's history was current from its own
- * stamp until that of the next one, and the last one until the register's stamp. */
+/* Keeps replaced versions in a register for snapshots; see old_versions.h. Each entry of a
+ * register's history was current from its own stamp until that of the next one, and the last one
+ * until the register's stamp. */
 #include "rules/old_versions.h"
 
 #include "wire/messages.h"
@@ -102,12 +103,12 @@ static struct op_id file_of(const struct old_version_rules *rules, const struct 
     return rules->file.sequence != 0 ? rules->file : op_from_public(version->attributes.file);
 }
 
-static bool is_forgotten(const struct old_version_rules *rules, const struct past *past,
+static bool is_forgotten(const struct old_version_rules *rules, const struct past *entry,
                          uint64_t end_us)
 {
-    struct op_id file = file_of(rules, &past->version);
-    return past->version.kind != TOYSTORE_TOMBSTONE &&
-           retention_forgets(rules->plan, &past->version.op, &file, end_us);
+    struct op_id file = file_of(rules, &entry->version);
+    return entry->version.kind != TOYSTORE_TOMBSTONE &&
+           retention_forgets(rules->plan, &entry->version.op, &file, end_us);
 }
 
 static enum old_version_result replaced_at(const struct old_version_rules *rules,
@@ -115,16 +116,16 @@ static enum old_version_result replaced_at(const struct old_version_rules *rules
                                            const struct version **ret_version)
 {
     for (size_t i = reg->past_count; i-- > 0;) {
-        const struct past *past = &reg->past[i];
-        if (past->since_us > at_us)
+        const struct past *entry = &reg->past[i];
+        if (entry->since_us > at_us)
             continue;
-        if (is_forgotten(rules, past, end_of(reg->past, reg->past_count, i, reg->since_us)))
+        if (is_forgotten(rules, entry, end_of(reg->past, reg->past_count, i, reg->since_us)))
             return OLD_VERSION_ABSENT;
-        *ret_version = &past->version;
-        return past->how == PAST_GAP                      ? OLD_VERSION_LOST
-               : past->version.kind == TOYSTORE_TOMBSTONE ? OLD_VERSION_ABSENT
-               : past->how == PAST_COPY                   ? OLD_VERSION_COPIED
-                                                          : OLD_VERSION_FOUND;
+        *ret_version = &entry->version;
+        return entry->how == PAST_GAP                      ? OLD_VERSION_LOST
+               : entry->version.kind == TOYSTORE_TOMBSTONE ? OLD_VERSION_ABSENT
+               : entry->how == PAST_COPY                   ? OLD_VERSION_COPIED
+                                                           : OLD_VERSION_FOUND;
     }
     return OLD_VERSION_ABSENT;
 }
@@ -154,46 +155,46 @@ struct op_id old_version_copy_name(const struct op_id *op, struct slice value)
 
 static struct past entry_without_value(uint64_t since_us, enum past_how how)
 {
-    struct past past = {.since_us = since_us, .how = (uint8_t)how};
-    past.version.kind = TOYSTORE_TOMBSTONE;
-    past.version.checksum = version_checksum(&past.version);
-    return past;
+    struct past entry = {.since_us = since_us, .how = (uint8_t)how};
+    entry.version.kind = TOYSTORE_TOMBSTONE;
+    entry.version.checksum = version_checksum(&entry.version);
+    return entry;
 }
 
-static void leave_out_value(struct past *past, enum past_how how)
+static void leave_out_value(struct past *entry, enum past_how how)
 {
-    past->how = (uint8_t)how;
-    past->version.value = past->version.extra = slice_of(NULL, 0);
+    entry->how = (uint8_t)how;
+    entry->version.value = entry->version.extra = slice_of(NULL, 0);
 }
 
 /* Returns true for a tombstone that no older entry precedes. Such an absence needs no entry. */
-static bool is_redundant(const struct past *past, size_t older_count)
+static bool is_redundant(const struct past *entry, size_t older_count)
 {
-    return older_count == 0 && past->how != PAST_GAP && past->version.kind == TOYSTORE_TOMBSTONE;
+    return older_count == 0 && entry->how != PAST_GAP && entry->version.kind == TOYSTORE_TOMBSTONE;
 }
 
-enum shown_by old_version_shown_by(const struct old_version_rules *rules, const struct past *past)
+enum shown_by old_version_shown_by(const struct old_version_rules *rules, const struct past *entry)
 {
-    struct op_id file = file_of(rules, &past->version);
-    return past->version.kind == TOYSTORE_TOMBSTONE ? SHOWN_BY_ALL : file_shown_by(&file);
+    struct op_id file = file_of(rules, &entry->version);
+    return entry->version.kind == TOYSTORE_TOMBSTONE ? SHOWN_BY_ALL : file_shown_by(&file);
 }
 
 /* Returns true if the version is of a transient file, and no complete snapshot shows it. */
-static bool is_omitted(const struct old_version_rules *rules, const struct past *past,
+static bool is_omitted(const struct old_version_rules *rules, const struct past *entry,
                        uint64_t end_us)
 {
-    return old_version_shown_by(rules, past) == SHOWN_BY_COMPLETE &&
-           !retention_needs_for(rules->plan, SHOWN_BY_COMPLETE, past->since_us, end_us, NULL);
+    return old_version_shown_by(rules, entry) == SHOWN_BY_COMPLETE &&
+           !retention_needs_for(rules->plan, SHOWN_BY_COMPLETE, entry->since_us, end_us, NULL);
 }
 
 bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
                            size_t index, struct snapshot_span *ret_span)
 {
-    const struct past *past = &reg->past[index];
+    const struct past *entry = &reg->past[index];
     uint64_t end_us = end_of(reg->past, reg->past_count, index, reg->since_us);
-    return retention_needs_for(rules->plan, old_version_shown_by(rules, past), past->since_us,
+    return retention_needs_for(rules->plan, old_version_shown_by(rules, entry), entry->since_us,
                                end_us, ret_span) &&
-           !is_forgotten(rules, past, end_us);
+           !is_forgotten(rules, entry, end_us);
 }
 
 /* Shortens a list of more than PAST_VERSIONS_MAX entries at the cost of those that are kept only
@@ -291,12 +292,12 @@ static struct past entry_at(struct arena *arena, const struct old_version_rules 
     enum old_version_result sight = current_at(arena, base, at_us, &version);
     if (sight != OLD_VERSION_FOUND)
         return entry_without_value(at_us, sight == OLD_VERSION_LOST ? PAST_GAP : PAST_WHOLE);
-    struct past past = {.since_us = at_us, .how = PAST_WHOLE, .version = *version};
-    past.version.covers = NULL;
-    past.version.cover_count = 0;
+    struct past entry = {.since_us = at_us, .how = PAST_WHOLE, .version = *version};
+    entry.version.covers = NULL;
+    entry.version.cover_count = 0;
     if (rules->unread)
-        leave_out_value(&past, PAST_GAP);
-    return past;
+        leave_out_value(&entry, PAST_GAP);
+    return entry;
 }
 
 /* Gives `reg` the history of `base`, followed by the versions that were visible in `base` until the
@@ -319,14 +320,14 @@ static struct past *inherit(struct arena *arena, const struct old_version_rules 
     return list;
 }
 
-static size_t size_of(const struct past *past)
+static size_t size_of(const struct past *entry)
 {
-    return past->how == PAST_WHOLE ? past->version.value.size + past->version.extra.size : 0;
+    return entry->how == PAST_WHOLE ? entry->version.value.size + entry->version.extra.size : 0;
 }
 
-static bool is_large(const struct past *past)
+static bool is_large(const struct past *entry)
 {
-    return size_of(past) > OLD_VERSION_INLINE_MAX;
+    return size_of(entry) > OLD_VERSION_INLINE_MAX;
 }
 
 static size_t inline_bytes(const struct reg *reg)
@@ -369,15 +370,15 @@ static struct old_version_copy wanted_copy(const struct past *list, size_t count
                                      .version = &list[first].version};
 }
 
-static void refer_to_copy(struct arena *arena, struct past *past,
+static void refer_to_copy(struct arena *arena, struct past *entry,
                           const struct old_version_copy *copy)
 {
     struct buf name = {0};
-    leave_out_value(past, PAST_COPY);
+    leave_out_value(entry, PAST_COPY);
     if (op_id_equal(&copy->name, &copy->op))
         return;
     wire_put_OPID(&name, copy->name);
-    past->version.value = arena_copy(arena, buf_slice(&name));
+    entry->version.value = arena_copy(arena, buf_slice(&name));
     buf_free(&name);
 }
 

@@ -1,5 +1,6 @@
-/* old_versions: the replaced versions that a register keeps for snapshots (PROTOCOL 12). Pure;
- * results borrow from their inputs and from the arena. */
+/* old_versions: the replaced versions that a register keeps for snapshots
+ * (protocol/snapshots.md#mutable-keys). Pure; results borrow from their inputs and from the
+ * arena. */
 #ifndef TOYSTORE_RULES_OLD_VERSIONS_H
 #define TOYSTORE_RULES_OLD_VERSIONS_H
 
@@ -18,28 +19,31 @@ enum {
     OLD_VERSIONS_TURNS_MAX = 61,
     /* Limit for all values in one record. The rest is for other fields. */
     OLD_VERSIONS_RECORD_MAX = RECORD_SIZE_MAX - 64 * 1024,
-    STAMP_AHEAD_MAX_US = 5000000, /* protocol 4: how far a stamp follows a clock that is ahead */
+    /* Protocol 4: most by which a timestamp follows a clock that is ahead. */
+    STAMP_AHEAD_MAX_US = 5000000,
 };
 
-/* The inputs of a coordinator for one key. */
+/* A coordinator's inputs for deciding which old versions of one key to keep. */
 struct old_version_rules {
     const struct retention *plan;
-    uint64_t now_us;                       /* the stamp to give; 0: the key keeps no history */
-    bool monotonic;                        /* protocol 5: stamps are logical, and never decrease */
-    bool audited;                          /* protocol 6, and snapshots show the key */
-    bool carries;                          /* protocol 9: a live entry keeps large old values */
-    struct op_id file;                     /* of a file record's key; else zero */
-    const struct old_version_copy *copies; /* those made for this put */
+    uint64_t now_us; /* snapshot timestamp for the new version; 0 if the key keeps no history */
+    bool monotonic;  /* true from protocol 5: timestamps are logical, and never decrease */
+    bool audited;    /* true from protocol 6, if snapshots include the key */
+    bool carries; /* true from protocol 9: a live key's register may keep large old values inline */
+    struct op_id file; /* FILEID if the key is a file record's; else zero */
+    /* Old values that were stored as separate keys for this put. */
+    const struct old_version_copy *copies;
     size_t copy_count;
-    bool unread; /* the replaced value is corrupt */
+    bool unread; /* true if the replaced value is corrupt, so it becomes a gap in the history */
 };
 
 /* An old version that is stored as an immutable key, so that later puts need not carry it. */
 struct old_version_copy {
-    struct op_id op;             /* of the version */
-    struct op_id name;           /* of the copy: see old_version_copy_name() */
-    bool lost;                   /* it could not be stored */
-    uint64_t since_us, until_us; /* when the version was current; until_us 0: until this put */
+    struct op_id op;   /* op id of the old version */
+    struct op_id name; /* name of the chunk that holds the copy (old_version_copy_name()) */
+    bool lost;         /* true if the copy could not be stored */
+    /* Interval in which the version was current; until_us is 0 if this put ends it. */
+    uint64_t since_us, until_us;
     const struct version *version;
     const struct old_version_copy *next; /* another copy that the put needs; else NULL */
 };
@@ -79,14 +83,16 @@ void old_versions_expire(struct arena *arena, const struct old_version_rules *ru
 bool old_version_is_needed(const struct old_version_rules *rules, const struct reg *reg,
                            size_t index, struct snapshot_span *ret_span);
 
-/* The snapshots that show an old version. */
-enum shown_by old_version_shown_by(const struct old_version_rules *rules, const struct past *past);
+/* Returns which snapshots can show an old version: all, or for a transient file only complete
+ * ones. */
+enum shown_by old_version_shown_by(const struct old_version_rules *rules, const struct past *entry);
 
 enum old_version_result {
-    OLD_VERSION_ABSENT, /* the key was absent */
-    OLD_VERSION_FOUND,  /* *ret_version */
-    OLD_VERSION_COPIED, /* *ret_version, whose value and extra are in a copy */
-    OLD_VERSION_LOST    /* the version is lost */
+    OLD_VERSION_ABSENT, /* the key did not exist in the snapshot */
+    OLD_VERSION_FOUND,  /* *ret_version is the version, with its value */
+    /* *ret_version is the version, but its value and extra are in a separate key. */
+    OLD_VERSION_COPIED,
+    OLD_VERSION_LOST /* the snapshot's version was not kept, or is lost */
 };
 /* Finds the version of the record that the snapshot at the logical time `at_us` shows. */
 enum old_version_result old_version_at(struct arena *arena, const struct old_version_rules *rules,

@@ -1,4 +1,4 @@
-/* parent: see parent.h. */
+/* Checks that a new entry's parent directory still exists, and cancels its rmdir; see parent.h. */
 #include "rules/parent.h"
 
 #include "rules/delegation.h"

@@ -1,20 +1,20 @@
-/* The check of the parent after a create (PROTOCOL 11). rmdir seals a directory, lists it, and
- * deletes it if the seal is still there. So a client that has put an entry reads the directory
- * again: without a seal, no rmdir can miss that entry any more.
+/* The check of the parent after a create (protocol/directory-rename.md#removed-parents). rmdir
+ * seals a directory, lists it, and deletes it if the seal is still there. So a client that has put
+ * an entry reads the directory again: without a seal, no rmdir can miss that entry any more.
  *
- * What a client does about a directory that is gone is its own decision. */
+ * Each client decides for itself how to handle a directory that is gone. */
 #ifndef TOYSTORE_RULES_PARENT_H
 #define TOYSTORE_RULES_PARENT_H
 
 #include "wire/types.h"
 
 enum parent_verdict {
-    PARENT_PRESENT,  /* the entry is reachable through this name */
-    PARENT_SEALED,   /* present, but about to be deleted unless the seal is removed */
+    PARENT_PRESENT,  /* the directory exists under this name, so the new entry is reachable */
+    PARENT_SEALED,   /* rmdir is about to delete the directory, unless its seal is removed */
     PARENT_MOVING,   /* the name has the intent record of a rename; read it again later */
-    PARENT_GONE,     /* nothing has the name; the location record may have a newer one */
-    PARENT_REPLACED, /* likewise, but another file has the name */
-    PARENT_UNKNOWN   /* the read has failed */
+    PARENT_GONE,     /* the name does not exist; the directory may have been renamed */
+    PARENT_REPLACED, /* another file has the name; the directory may have been renamed */
+    PARENT_UNKNOWN   /* the read of the directory's name has failed */
 };
 
 /* Returns what `read`, the result of a get of a directory's name, says about the directory with the

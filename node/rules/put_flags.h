@@ -7,7 +7,7 @@
 #define PUT_INLINE_ONLY (1U << 30)
 
 /* With TOYSTORE_STORE: the chunk replaces data that is stored already, so a witness must not stand
- * in for a data replica that is down (PROTOCOL 25). */
+ * in for a data replica that is down (protocol/witnesses.md#standing-in). */
 #define STORE_REWRITES (1U << 28)
 
 /* With TOYSTORE_GET or TOYSTORE_STAT: NOT_FOUND comes with the key's tombstone, if it has one. */

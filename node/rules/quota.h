@@ -1,4 +1,5 @@
-/* quota: computes the usage of a quota from its counts and the writers' reports (PROTOCOL 15).
+/* quota: computes the usage of a quota from its counts and the writers' reports
+ * (protocol/quotas.md#the-usage).
  *
  * A count takes time, and may or may not include concurrent changes, so it gives only a lower and
  * an upper bound. The reports alone give an estimate. That is the usage while it lies within the
@@ -13,12 +14,12 @@
 
 enum quota_kind { QUOTA_BYTES, QUOTA_FILES, QUOTA_KINDS };
 
-/* use_aged_request.action */
+/* The values of use_aged_request.action, in a request about a quota's usage. */
 enum use_action {
-    USE_REPORT, /* from a writer */
-    USE_SHOW,   /* brings no recount forward, but starts the first count */
+    USE_REPORT, /* a writer reports its changes */
+    USE_SHOW,   /* returns the usage; starts the first count, but no early recount */
     USE_FORGET, /* deletes the stored usage */
-    USE_GATHER  /* to the command's node, for no single quota: has all members report now */
+    USE_GATHER  /* asks the command's node to make all members report now, for all quotas */
 };
 
 /* ---- reports ---- */
@@ -26,12 +27,14 @@ enum use_action {
 /* Changes below a directory. A zeroed report is empty. */
 struct quota_report {
     uint64_t added[QUOTA_KINDS], removed[QUOTA_KINDS];
-    uint64_t unsure[QUOTA_KINDS];         /* at most so much was added besides */
-    uint64_t unsure_removed[QUOTA_KINDS]; /* and removed besides */
-    uint64_t first_us;                    /* when the oldest of `added` and `removed` was made */
-    uint64_t unreported_us; /* when the last change was made that no report has; 0: none */
-    bool tree_left;         /* a directory of unknown size may have moved out */
-    bool is_repeated;       /* a counter may already have applied some of these changes */
+    uint64_t unsure[QUOTA_KINDS]; /* upper bound of further additions that may have happened */
+    /* Upper bound of further removals that may have happened. */
+    uint64_t unsure_removed[QUOTA_KINDS];
+    uint64_t first_us;      /* time of the oldest change in `added` and `removed` */
+    uint64_t unreported_us; /* time of the last change that is in no report; 0 if none */
+    bool tree_left;         /* true if a directory of unknown size may have moved out */
+    /* True if the quota's counter may already have applied some of these changes. */
+    bool is_repeated;
 };
 
 bool quota_report_is_empty(const struct quota_report *report);
@@ -50,26 +53,30 @@ struct toystore_request quota_request(const struct quota_item *item,
 
 /* ---- usage ---- */
 
-/* Each may be negative, if a removal is reported before its addition. */
+/* Lower bound, estimate and upper bound of a usage. Each may be negative, if a removal is reported
+ * before its addition. */
 struct quota_bounds {
     int64_t low, estimate, high;
 };
 
 struct quota_use {
-    bool known; /* a count has ended; until then, no write is refused */
+    bool known; /* true once a count has finished; until then, no write is refused */
     enum {
         QUOTA_IDLE,
         QUOTA_COUNTING,
-        QUOTA_SPOILT /* a directory of unknown size has left since the count began */
+        QUOTA_SPOILT /* counting, but a directory of unknown size has moved out meanwhile */
     } count;
     struct quota_bounds bounds[QUOTA_KINDS];
-    /* `low` and `estimate` may include the additions before these times without their reports. */
+    /* Times before which additions may already be in the bounds' `low` and `estimate`, so that
+     * their reports must not be added again. */
     uint64_t low_since_us, estimate_since_us[QUOTA_KINDS];
-    uint64_t added_during[QUOTA_KINDS], removed_during[QUOTA_KINDS]; /* the running count */
+    /* Changes reported while the current count runs. */
+    uint64_t added_during[QUOTA_KINDS], removed_during[QUOTA_KINDS];
 };
 
 void quota_begin(struct quota_use *use);
-/* `counted` is NULL if the count has failed. */
+/* Ends a count of a quota's usage, and updates the bounds. `counted` is NULL if the count
+ * failed. */
 void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS], uint64_t now_us);
 void quota_add_report(struct quota_use *use, const struct quota_report *report, uint64_t now_us);
 /* Takes over the bounds `found`, which another counter has stored after a count that ended at
@@ -78,7 +85,8 @@ void quota_adopt(struct quota_use *use, const struct quota_bounds stored[QUOTA_K
                  const struct quota_bounds found[QUOTA_KINDS], uint64_t counted_us);
 void quota_record_bounds(const struct quota_record *record, struct quota_bounds ret[QUOTA_KINDS]);
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind);
-/* Returns the upper bound. It decides when to count, never whether to refuse a write. */
+/* Returns the upper bound of the usage. It decides when to count, never whether to refuse a
+ * write. */
 uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind);
 /* Returns true if the bounds are equal, as after a count without concurrent changes. */
 bool quota_is_exact(const struct quota_use *use);

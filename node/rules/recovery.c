@@ -1,4 +1,5 @@
-/* recovery: see recovery.h. Each live layout needs sources of its own. */
+/* Chooses the sources from which a replica recovers a partition; see recovery.h. Each live layout
+ * needs sources of its own. */
 #include "rules/recovery.h"
 
 /* Requires the newest layout: in an older one, copied records would count as Paxos accepts. */

@@ -1,11 +1,12 @@
-/* recovery: from which replicas one that has lost state copies a partition, or that it must wait
- * (PROTOCOL 7, "Recovery after lost state"). tests/model/recovery.c explores these decisions. */
+/* recovery: chooses the replicas from which one that has lost state copies a partition, or makes it
+ * wait (protocol/recovery.md#ways-to-recover). tests/model/recovery.c explores these decisions. */
 #ifndef TOYSTORE_RULES_RECOVERY_H
 #define TOYSTORE_RULES_RECOVERY_H
 
 #include "rules/electorate.h"
 
-/* The last era in which a replica may have voted, if it was set back and so cannot know. */
+/* Stands for the last era in which a replica may have voted, if a rollback has made that
+ * unknown. */
 #define ERA_UNKNOWN ((struct era){UINT32_MAX, UINT32_MAX})
 
 static inline bool era_is_unknown(struct era era)
@@ -15,31 +16,37 @@ static inline bool era_is_unknown(struct era era)
 
 /* How a replica recovers a partition, from the best case to the worst. */
 enum recovery_kind {
-    RECOVERY_FROM_QUORUM, /* F sound replicas have every chosen write */
-    RECOVERY_FROM_ONE,    /* one sound replica has caught up since this one last voted */
-    RECOVERY_JOINT,       /* no better data exists: the sources have every fsynced write */
-    RECOVERY_MERGE,       /* the same, but two histories of the partition exist */
-    RECOVERY_FORKED,      /* so many replicas were set back that fsynced writes may be lost */
+    /* Copy from a quorum (F) of healthy replicas, which has every chosen write. */
+    RECOVERY_FROM_QUORUM,
+    /* Copy from one healthy replica that has caught up since this one last voted. */
+    RECOVERY_FROM_ONE,
+    /* No healthy quorum exists, but the sources together have every fsynced write. */
+    RECOVERY_JOINT,
+    RECOVERY_MERGE,  /* the sources have every fsynced write, in two diverged histories */
+    RECOVERY_FORKED, /* so many replicas were rolled back that fsynced writes may be lost */
     RECOVERY_WAITS
 };
 
-/* What the replicas have answered. Each field is a mask of the electorate. */
+/* The replicas' answers to a recovering replica. Each mask has one bit per member of the
+ * partition's electorate. */
 struct recovery_answers {
     uint32_t self;
-    uint32_t sound;         /* not recovering */
-    uint32_t recovering;    /* including `self` */
-    uint32_t set_back;      /* those of `recovering` that may have lost fsynced state */
-    uint32_t ahead;         /* those of `sound` that have all that this replica has voted for */
-    uint32_t gone;          /* permanently removed */
-    uint32_t forked;        /* those of `recovering` that await a merge */
-    uint32_t culprit;       /* the replica that has served after its rollback, answering or not */
-    bool gives_up_unsynced; /* an administrator lets the absent replicas count as crashed */
+    uint32_t sound;      /* replicas that have answered and are not recovering */
+    uint32_t recovering; /* replicas that are recovering, including `self` */
+    /* Recovering replicas that were rolled back, and may have lost fsynced state. */
+    uint32_t set_back;
+    uint32_t ahead;  /* healthy replicas that have every write that this replica has voted for */
+    uint32_t gone;   /* replicas that were permanently removed */
+    uint32_t forked; /* recovering replicas that wait for a merge of diverged histories */
+    /* The replica that served requests after its rollback, even if it has not answered. */
+    uint32_t culprit;
+    bool gives_up_unsynced; /* true if an administrator lets absent replicas count as crashed */
 };
 
 struct recovery_plan {
     enum recovery_kind kind;
-    uint32_t sources; /* never includes the replica itself */
-    unsigned met;     /* bits of the electorate's layouts in which the sources have every write */
+    uint32_t sources; /* mask of the replicas to copy from; never includes this replica */
+    unsigned met;     /* mask of the electorate's layouts in which the sources have every write */
 };
 
 /* Returns true if the recovery merges diverged replicas, which must stop serving meanwhile. */

@@ -1,33 +1,35 @@
-/* The intent records of a rename, and the entry that each stands for (PROTOCOL 11). Mounts, path
- * walks, usage counts and snapshot reads must agree on that, so all of them decide it here. */
+/* The intent records of a rename, and the entry that each stands for
+ * (protocol/directory-rename.md#steps). Mounts, path walks, usage counts and snapshot reads must
+ * agree on that, so all of them decide it here. */
 #ifndef TOYSTORE_RULES_RENAME_INTENT_H
 #define TOYSTORE_RULES_RENAME_INTENT_H
 
 #include "wire/messages.h"
 
-/* The numbers are stored. */
+/* The state of a rename's intent record at one name. The values are stored: never renumber them. */
 enum moving_state {
     MOVING_NONE = 0,  /* the name has no intent record */
-    MOVING_BEGUN = 1, /* at the old name: not yet committed */
-    MOVING_DONE = 2,  /* at the old name: committed for the recorded claim */
-    MOVING_CLAIM = 3  /* at the new name */
+    MOVING_BEGUN = 1, /* at the old name: the rename is not yet committed */
+    MOVING_DONE = 2,  /* at the old name: the rename is committed, for the recorded claim */
+    MOVING_CLAIM = 3  /* at the new name: the rename has claimed this name */
 };
 
 /* The record at one of the two names of a rename. Its slices point into the decoded value. */
 struct rename_end {
     enum moving_state state;
-    struct op_id op;             /* the record's version */
-    struct op_id move;           /* identifies the attempt */
-    struct op_id claim;          /* MOVING_DONE: the version of the valid claim */
-    struct slice other;          /* the key of the other name */
+    struct op_id op;    /* version of this intent record */
+    struct op_id move;  /* id of the rename attempt */
+    struct op_id claim; /* with MOVING_DONE, the version of the valid claim at the new name */
+    struct slice other; /* key of the rename's other name */
     struct standing here, comes; /* the name's entry before and after the rename */
 };
 
 enum rename_outcome {
     RENAME_PENDING,   /* not committed yet: the name has the entry `here` */
     RENAME_COMMITTED, /* the name has the entry `comes` */
-    /* A claim that its source does not back. If the claim still exists after the source was read,
-     * it can never be committed, and the name has the entry `here`. */
+    /* The record claims the new name, but the old name's record does not confirm it. If the claim
+     * still exists after the old name was read, it can never be committed, and the name has the
+     * entry `here`. */
     RENAME_VOID
 };
 

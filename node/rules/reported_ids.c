@@ -1,4 +1,4 @@
-/* reported_ids: see reported_ids.h. */
+/* The list of files whose loss has been reported; see reported_ids.h. */
 #include "rules/reported_ids.h"
 
 #include "base/hash.h"

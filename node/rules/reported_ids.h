@@ -1,5 +1,5 @@
-/* reported_ids: the cluster's list of the files whose loss has been reported (PROTOCOL 19), as a
- * sequence of hashes of FILEIDs. Pure. */
+/* reported_ids: the cluster's list of the files whose loss has been reported
+ * (protocol/checks.md#automatic-checks), as a sequence of hashes of FILEIDs. Pure. */
 #ifndef TOYSTORE_RULES_REPORTED_IDS_H
 #define TOYSTORE_RULES_REPORTED_IDS_H
 
@@ -11,7 +11,8 @@
 enum { REPORTED_ID_SIZE = 8, REPORTED_IDS_MAX = TOYSTORE_VALUE_SIZE_MAX / REPORTED_ID_SIZE };
 
 struct reported_id {
-    uint8_t bytes[REPORTED_ID_SIZE]; /* the lowest bit: it is lost in the live tree too */
+    /* Hash of a FILEID; its lowest bit is set if the file is lost in the live tree too. */
+    uint8_t bytes[REPORTED_ID_SIZE];
 };
 
 /* Returns the id of the file to which the lost record, chunk or extent page `key` belongs. */

@@ -1,4 +1,4 @@
-/* retention: see retention.h. */
+/* Decides whether a snapshot still needs a replaced version; see retention.h. */
 #include "rules/retention.h"
 
 /* Returns the index of the plan's first snapshot time that is not before `at_us`. */

@@ -1,4 +1,5 @@
-/* retention: decides whether a replaced version is still needed by a snapshot (PROTOCOL 12). Pure.
+/* retention: decides whether a replaced version is still needed by a snapshot
+ * (protocol/snapshots.md#settings). Pure.
  *
  * A stale plan is safe, because it only keeps more: every snapshot that later settings can add is
  * an open minute of the plan, a full second beyond its *horizon*, or a time that the node has
@@ -12,7 +13,8 @@
 #include "wire/types.h"
 
 enum {
-    RETENTION_CONFIRMED_MAX = 16, /* instant snapshots under way, as one node has confirmed them */
+    /* Most instant snapshots in progress that one node has confirmed. */
+    RETENTION_CONFIRMED_MAX = 16,
     RETENTION_TIMES_MAX = PAST_VERSIONS_MAX + RETENTION_CONFIRMED_MAX
 };
 
@@ -21,7 +23,7 @@ enum {
  * All nodes of a cluster must agree on it. */
 #define RETENTION_HORIZON_US 3000000ULL
 
-/* The FILEID of a transient file has this above the 40 bits of its counter. */
+/* Bit that marks the FILEID of a transient file, above the 40 bits of its counter. */
 #define FILE_TRANSIENT (1ULL << 55)
 
 static inline bool file_is_transient(uint64_t sequence)
@@ -29,7 +31,7 @@ static inline bool file_is_transient(uint64_t sequence)
     return sequence >> 40 == FILE_TRANSIENT >> 40;
 }
 
-/* The snapshots that show an item. */
+/* Which snapshots show an item: all, or only complete ones, which include transient files. */
 enum shown_by { SHOWN_BY_ALL, SHOWN_BY_COMPLETE };
 
 static inline enum shown_by file_shown_by(const struct op_id *file)
@@ -39,27 +41,32 @@ static inline enum shown_by file_shown_by(const struct op_id *file)
 
 /* A version or a file that `history --forget` has removed from the snapshots. */
 struct forgotten {
-    struct op_id id;   /* of a version, or of a file */
-    uint64_t until_us; /* applies to versions and chunks that were replaced by then */
-    /* Earlier snapshots do not show the file at all. 0: written under protocol version 4, where
-     * `id` matches no small file but by the op of its version. */
+    struct op_id id;   /* op id of the forgotten version, or FILEID of the forgotten file */
+    uint64_t until_us; /* only versions and chunks that were replaced by this time are forgotten */
+    /* Snapshots before this time do not show the file at all. 0 if written under protocol version
+     * 4, where `id` matches a small file only by the op id of its version. */
     uint64_t visible_from_us;
 };
 
-/* A zeroed plan keeps everything, as a node must that does not know the settings. */
+/* A retention plan: the snapshot times for which old versions must be kept. A zeroed plan keeps
+ * everything, as a node must that does not know the settings. */
 struct retention {
     bool known;
-    uint64_t minute_us;                   /* 0: history is off */
-    uint64_t closed_us;                   /* every later full minute may still become a snapshot */
-    uint64_t horizon_us;                  /* every later full second may be one; 0: none may */
-    uint64_t times[RETENTION_TIMES_MAX];  /* of snapshots, ascending */
-    bool incomplete[RETENTION_TIMES_MAX]; /* for each of `times` */
+    /* Length of a snapshot "minute", which tests shorten; 0 if history is off. */
+    uint64_t minute_us;
+    uint64_t closed_us; /* every full minute after this time may still become a snapshot */
+    /* Every full second after this time may become a snapshot; 0 if none may. */
+    uint64_t horizon_us;
+    uint64_t times[RETENTION_TIMES_MAX]; /* logical times of the snapshots, ascending */
+    /* True if the snapshot at that index of `times` omits transient files. */
+    bool incomplete[RETENTION_TIMES_MAX];
     size_t time_count;
-    const struct forgotten *forgotten; /* borrowed */
+    const struct forgotten *forgotten; /* items removed by `history --forget`; borrowed */
     size_t forgotten_count;
 };
 
-/* The first and the last snapshot that show a version. Both 0: the plan is not known. */
+/* The times of the first and the last snapshot that show a version. Both are 0 if the retention
+ * plan is unknown. */
 struct snapshot_span {
     uint64_t first_us, last_us;
 };
@@ -74,7 +81,7 @@ bool retention_is_off(const struct retention *plan);
  * `ret_span` may be NULL. */
 bool retention_needs(const struct retention *plan, uint64_t from_us, uint64_t to_us,
                      struct snapshot_span *ret_span);
-/* Like retention_needs(), but counts only the given snapshots. */
+/* Like retention_needs(), but with SHOWN_BY_COMPLETE counts only complete snapshots. */
 bool retention_needs_for(const struct retention *plan, enum shown_by shown_by, uint64_t from_us,
                          uint64_t to_us, struct snapshot_span *ret_span);
 /* Returns true if `history --forget` has removed from the snapshots the version `op` of the file

@@ -1,4 +1,4 @@
-/* roles: see roles.h. */
+/* Decides which witnesses of a layout are active; see roles.h. */
 #include "rules/roles.h"
 
 static bool is_data_zone(const struct roles *roles, const char *zone)

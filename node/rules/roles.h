@@ -1,4 +1,5 @@
-/* roles: which witnesses of a layout own partitions, and which are on standby (PROTOCOL 25). */
+/* roles: which witnesses of a layout own partitions, and which are on standby
+ * (protocol/witnesses.md#placement). */
 #ifndef TOYSTORE_RULES_ROLES_H
 #define TOYSTORE_RULES_ROLES_H
 
@@ -8,11 +9,10 @@ struct roles {
     size_t data_count, active_witnesses;
     enum {
         WITNESSES_ON_STANDBY,
-        WITNESSES_FILL_A_PLACE, /* there are fewer data nodes than places: every witness is active
-                                 */
-        WITNESSES_ADD_A_ZONE    /* those outside `zones` are active */
+        WITNESSES_FILL_A_PLACE, /* fewer data nodes than replicas: every witness is active */
+        WITNESSES_ADD_A_ZONE    /* data nodes span two zones: witnesses in other zones are active */
     } use;
-    const char *zones[2]; /* of the data nodes; borrowed from the members */
+    const char *zones[2]; /* first two zones of the data nodes; borrowed from the members */
 };
 
 struct roles roles_of(const struct layout_member *members, size_t count, uint32_t copies);

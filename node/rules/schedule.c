@@ -1,4 +1,4 @@
-/* schedule: see schedule.h. */
+/* Parses and evaluates the retention schedule of automatic snapshots; see schedule.h. */
 #include "rules/schedule.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* schedule: the retention schedule of automatic snapshots (PROTOCOL 12). Pure.
+/* schedule: the retention schedule of automatic snapshots (protocol/snapshots.md#settings). Pure.
  *
  * A schedule is a list of tiers. The tier "5m:1h" keeps the first snapshot of every five minutes
  * for one hour. Steps and ages count in the cluster's minutes, which tests may shorten. */
@@ -17,7 +17,8 @@ struct schedule_tier {
     uint32_t step_minutes, age_minutes;
 };
 
-/* Steps and ages both increase from tier to tier. No tiers: no automatic snapshots. */
+/* A retention schedule. Steps and ages both increase from tier to tier. Without tiers, there are no
+ * automatic snapshots. */
 struct schedule {
     struct schedule_tier tiers[SCHEDULE_TIERS_MAX];
     size_t count;
@@ -28,7 +29,8 @@ extern const struct schedule schedule_default;
 /* Validates a schedule. Returns NULL if its tiers are in order and in range, or else an error
  * message. */
 const char *schedule_check(const struct schedule *schedule);
-/* Parses "1m:10m,5m:1h", "default" or "none". Returns NULL, or what is wrong with the text. */
+/* Parses a schedule such as "1m:10m,5m:1h", "default" or "none". Returns NULL, or an error
+ * message. */
 const char *schedule_parse(const char *text, struct schedule *ret);
 void schedule_format(const struct schedule *schedule, char ret[SCHEDULE_TEXT_SIZE]);
 

@@ -1,5 +1,5 @@
-/* secret_ids: tells a process's secrets apart without revealing them, so that the members' status
- * reports show how far a rotation has come. */
+/* secret_ids: identifies a process's cluster secrets without revealing them, so that the members'
+ * status reports show how far a rotation has come. */
 #ifndef TOYSTORE_RULES_SECRET_IDS_H
 #define TOYSTORE_RULES_SECRET_IDS_H
 
@@ -8,9 +8,10 @@
 enum { SECRET_IDS_MAX = 8 };
 
 struct secret_ids {
-    unsigned count;               /* 0: the process has no secret */
-    bool open;                    /* it also admits peers without a secret */
-    uint32_t ids[SECRET_IDS_MAX]; /* in the order of the file; the first secret is the one in use */
+    unsigned count; /* number of secrets; 0 if the process has none */
+    bool open;      /* true if the process also admits peers without a secret */
+    /* Ids in the order of the secret file; the first secret is the one in use. */
+    uint32_t ids[SECRET_IDS_MAX];
 };
 
 #endif

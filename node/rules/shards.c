@@ -1,4 +1,4 @@
-/* shards: see shards.h. */
+/* Reed-Solomon encoding and decoding of chunks; see shards.h. */
 #include "rules/shards.h"
 
 #include "base/bulk.h"
@@ -10,7 +10,7 @@
 enum {
     SHARD_HEAD = 9,
     ROW_PART = 1024, /* bytes of each full row in a shard */
-    TABLE_BYTES = 32 /* that ISA-L needs for each coefficient */
+    TABLE_BYTES = 32 /* bytes of table that ISA-L needs for each coefficient */
 };
 
 static size_t part_size(uint64_t value_size, unsigned k)

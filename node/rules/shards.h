@@ -1,4 +1,5 @@
-/* shards: Reed-Solomon coding of a chunk's value over GF(2^8), with ISA-L (PROTOCOL 8).
+/* shards: Reed-Solomon coding of a chunk's value over GF(2^8), with ISA-L
+ * (protocol/erasure-coding.md#shards).
  *
  * The value is cut into *rows* of k KiB, and each row into k parts of equal size, which are the
  * coefficients of a polynomial. A member's shard has, for each row, the polynomial's value at the
@@ -11,7 +12,8 @@
 #include "base/buf.h"
 #include "wire/types.h"
 
-/* The size of each shard of a value of `value_size` bytes. */
+/* Returns the size in bytes of each shard of a value of `value_size` bytes, with `k` data
+ * shards. */
 size_t shard_size(uint64_t value_size, unsigned k);
 /* Appends the shard of `value` at `point`. */
 void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point);
@@ -33,15 +35,16 @@ void shard_wrap(struct buf *out, uint8_t point, struct slice data);
 /* Shards of one chunk, with different points. Zeroed, it is empty. */
 struct shard_set {
     struct slice shards[STRIPE_MAX];
-    struct blob *in[STRIPE_MAX]; /* references to the blobs that contain them */
+    struct blob *in[STRIPE_MAX]; /* reference to the blob that contains each shard */
     unsigned count;
 };
 
-/* Adds the shard, unless it is corrupt, its point is there already or the set has k. Returns true
- * if the set has k afterwards. */
+/* Adds `shard`, unless it is corrupt, the set has one with its point, or the set has the k shards
+ * that decoding needs. Returns true if the set has k shards afterwards. */
 bool shard_set_add(struct shard_set *set, const struct record *head, struct slice shard,
                    struct blob *in);
-/* Decodes a set of k. Returns NULL unless the result has the head's checksum. */
+/* Decodes a chunk's value from a set of k shards. Returns NULL unless it has the head's
+ * checksum. */
 struct blob *shard_set_decode(const struct shard_set *set, const struct record *head);
 /* Like shard_set_decode(), but verifies nothing. */
 struct blob *shard_set_combine(const struct shard_set *set, const struct record *head);

@@ -1,4 +1,4 @@
-/* shown_sibling: see shown_sibling.h. */
+/* Copies a visible sloppy put into the register, for snapshots; see shown_sibling.h. */
 #include "rules/shown_sibling.h"
 
 static bool has_unstamped(const struct record *record)

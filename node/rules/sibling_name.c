@@ -1,4 +1,4 @@
-/* sibling_name: see sibling_name.h. */
+/* Formats the names of conflicting versions; see sibling_name.h. */
 #include "rules/sibling_name.h"
 
 #include "base/utc.h"

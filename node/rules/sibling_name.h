@@ -1,5 +1,5 @@
-/* sibling_name: the name NAME.conflict-TAG, by which users reach a version that NAME does not show.
- */
+/* sibling_name: the name NAME.conflict-TAG, by which users reach a conflicting version (sibling)
+ * that NAME does not show. */
 #ifndef TOYSTORE_RULES_SIBLING_NAME_H
 #define TOYSTORE_RULES_SIBLING_NAME_H
 

@@ -1,4 +1,4 @@
-/* stripe: see stripe.h. */
+/* Checks whether a layout can hold erasure-coded chunks, and assigns points; see stripe.h. */
 #include "rules/stripe.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* stripe: which layouts may hold erasure-coded chunks, and the members' points (PROTOCOL 8). */
+/* stripe: decides which layouts may hold erasure-coded chunks, and assigns each member its
+ * Reed-Solomon evaluation point (protocol/erasure-coding.md#fitting-a-stripe). */
 #ifndef TOYSTORE_RULES_STRIPE_H
 #define TOYSTORE_RULES_STRIPE_H
 

@@ -1,4 +1,5 @@
-/* tally: what the owners of a key showed of it, and what may be concluded (PROTOCOL 4 and 5). */
+/* tally: what the owners of a key showed of it, and what may be concluded
+ * (protocol/exclusive-put.md#a-full-round and protocol/get.md#quorum-get). */
 #ifndef TOYSTORE_RULES_TALLY_H
 #define TOYSTORE_RULES_TALLY_H
 

@@ -1,4 +1,4 @@
-/* tolerance: see tolerance.h. */
+/* Computes how many more storage nodes the cluster can lose; see tolerance.h. */
 #include "rules/tolerance.h"
 
 #include <limits.h>
@@ -54,7 +54,8 @@ uint32_t tolerance_compare(const struct electorate *electorate, uint32_t members
 
 /* Returns the number of copies or shards that every acknowledged chunk certainly has. A compared
  * replica has all chunks. Of the others, any may have missed a chunk that a quorum acknowledged.
- * A witness has no body. It lets a data replica miss a chunk only with a hint (PROTOCOL 25). */
+ * A witness has no body. It lets a data replica miss a chunk only with a hint
+ * (protocol/witnesses.md#standing-in). */
 static int certain_bodies(const struct electorate *electorate, const struct replica_evidence *known,
                           uint32_t sound)
 {

@@ -1,6 +1,6 @@
-/* tolerance: how many more storage nodes the data can lose, counted from what exists (PROTOCOL 7,
- * "Fault tolerance"). Removals, the choice of layouts and `toystore status` all use this function.
- */
+/* tolerance: how many more storage nodes the data can lose, counted from what exists
+ * (protocol/fault-tolerance.md#surveys). Removals, the choice of layouts and `toystore status` all
+ * use this function. */
 #ifndef TOYSTORE_RULES_TOLERANCE_H
 #define TOYSTORE_RULES_TOLERANCE_H
 
@@ -10,31 +10,34 @@
  * other masks only if it is in `answering` too. */
 struct replica_evidence {
     uint32_t answering;
-    uint32_t recovering; /* has lost state */
-    uint32_t unknown;    /* may be recovering */
-    uint32_t caught_up;  /* has every key that was acknowledged before the oldest live layout */
-    uint32_t compared;   /* has every acknowledged key; see tolerance_compare() */
-    uint32_t has_bodies; /* has the body of each of its heads */
-    uint32_t hinted;     /* another node has hints for it */
-    uint32_t full;       /* refuses new data */
-    bool is_empty;       /* the compared replicas have no keys */
+    uint32_t recovering; /* replicas that have lost state */
+    uint32_t unknown;    /* replicas that may be recovering */
+    uint32_t caught_up;  /* replicas with every key acknowledged before the oldest live layout */
+    uint32_t compared;   /* replicas with every acknowledged key, by tolerance_compare() */
+    uint32_t has_bodies; /* replicas that have the body of every chunk whose head they store */
+    uint32_t hinted;     /* replicas for which another node holds hints */
+    uint32_t full;       /* replicas that are full, and refuse new data */
+    bool is_empty;       /* true if the replicas in `compared` have no keys */
 };
 
 typedef struct replica_evidence replica_evidence_fn(const void *arg, uint32_t partition,
                                                     const struct electorate *electorate);
 
 struct tolerance {
-    /* So many more nodes can be lost for good, whichever they are, and all acknowledged data is
-     * still there. Negative: some of it may exist only on nodes that do not count. */
-    int replicated, coded; /* `coded` is INT_MAX without a stripe */
-    int writable;          /* so many more can fail, and each partition keeps all quorums */
-    /* Numbers of partitions: */
-    uint32_t unanswered;  /* in which too few replicas answer to meet every write quorum */
-    uint32_t undecodable; /* in which fewer than k replicas of coded data answer */
-    uint32_t unreadable, unwritable; /* without that quorum in some live layout */
+    /* Number of further nodes, whichever they are, that can be lost for good without losing
+     * acknowledged replicated or erasure-coded data. Negative if some of it may exist only on nodes
+     * that do not count. `coded` is INT_MAX without erasure coding. */
+    int replicated, coded;
+    int writable; /* number of further nodes that can fail while each partition keeps all quorums */
+    /* Partitions in which too few replicas answer to meet every write quorum. */
+    uint32_t unanswered;
+    uint32_t undecodable; /* erasure-coded partitions in which fewer than k replicas answer */
+    /* Partitions without a read or a write quorum in some live layout. */
+    uint32_t unreadable, unwritable;
 };
 
-/* Evaluates the partitions of `oldest`; no others can have data. The layouts may be the same. */
+/* Computes the fault tolerance from the partitions of the layout `oldest`; no others can have data.
+ * `newest` may be the same layout. */
 struct tolerance tolerance_of(const struct layout *oldest, const struct layout *newest,
                               replica_evidence_fn *evidence_of, const void *arg);
 

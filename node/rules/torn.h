@@ -1,4 +1,5 @@
-/* torn: what marks a new file that a power cut has torn before any fsync (PROTOCOL 18). Pure.
+/* torn: the marks of a new file that a power cut has torn before any fsync
+ * (protocol/losses.md#torn-files). Pure.
  *
  * A version of a file record is *torn* if it has FLAG_UNSYNCED and KEY_TORN_FILES lists its file.
  * So is the missing record of such a file.

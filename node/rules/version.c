@@ -1,4 +1,5 @@
-/* version: the algebra of records (PROTOCOL 2): who covers whom, what is seen, merge.
+/* version: the algebra of records (protocol/records.md#visibility): who covers whom, what is seen,
+ * merge.
  *
  * Of sloppy puts a later one covers earlier ones. One that is covered is invisible, but it leaves
  * the set only when a single other one covers it *and* all that it covers, and has seen as much:

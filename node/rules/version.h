@@ -1,5 +1,5 @@
-/* version: the algebra of records (PROTOCOL 2): what covers what, what is visible, merge.
- * Pure; results borrow from their inputs and from the arena. */
+/* version: the algebra of records (protocol/records.md#visibility): what covers what, what is
+ * visible, merge. Pure; results borrow from their inputs and from the arena. */
 #ifndef TOYSTORE_RULES_VERSION_H
 #define TOYSTORE_RULES_VERSION_H
 
@@ -39,7 +39,7 @@ bool sloppy_visible(const struct record *record, size_t index);
 /* Has its writer seen this register, or a later one? */
 bool sloppy_hides(const struct sloppy *sloppy, const struct reg *reg);
 
-/* PROTOCOL 2: if-match. `match` names visible versions by op. */
+/* protocol/records.md#visibility: if-match. `match` names visible versions by op. */
 bool record_matches(const struct record *record, const struct op_id *match, size_t match_count);
 
 /* covers := union, the later sequence of a session wins. */
@@ -57,9 +57,9 @@ void register_take_over(struct arena *arena, struct reg *reg, const struct recor
  * register does not hold stays: without it what it covered would return. True: something went. */
 bool record_prune(struct arena *arena, struct record *record);
 
-/* PROTOCOL 8: drops sloppy puts that the register covers since an older era than the
- * partition was collected in: all owners had let go of them, and the next put may leave that out.
- * True: something went. */
+/* protocol/tombstones.md#covered-sloppy-puts: drops sloppy puts that the register covers since an
+ * older era than the partition was collected in: all owners had let go of them, and the next put
+ * may leave that out. True: something went. */
 bool record_forget(struct arena *arena, struct record *record, struct era collected);
 
 /* What comes from elsewhere, or was kept for a while: decodes it, less what it then forgets. To be
@@ -67,8 +67,8 @@ bool record_forget(struct arena *arena, struct record *record, struct era collec
  * 0, or what record_decode says. */
 int record_take(struct arena *arena, struct slice bytes, struct era collected, struct record *ret);
 
-/* The answer to an op that the chain remembers (PROTOCOL 4 judge): NULL when recent has no entry
- * of that session at or above the op. */
+/* The answer to an op that the chain remembers (protocol/exclusive-put.md#retries): NULL when
+ * recent has no entry of that session at or above the op. */
 const struct recent *register_recent(const struct reg *reg, const struct op_id *op);
 /* recent gets (op, answer); the entry that leaves goes into covers, with the era of this put, and
  * raises floor. Call it after the new version stands in the register. */

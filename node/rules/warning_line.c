@@ -1,4 +1,4 @@
-/* warning_line: see warning_line.h. */
+/* Formats and parses the text of health warnings; see warning_line.h. */
 #include "rules/warning_line.h"
 
 #include "base/quote.h"

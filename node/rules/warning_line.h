@@ -12,18 +12,20 @@
 /* In a format string, these separate the problem from the remedy. They print as "; " and ": ". */
 #define REMEDY       ";\n"
 #define REMEDY_COLON ":\n"
-/* Takes the place of a forced removal while members have different histories. */
+/* The remedy that replaces the advice of a forced removal while members have different
+ * histories. */
 #define HISTORY_ADVICE "remove no node, and first resolve the warning about the cluster's history"
 
 enum {
-    WARNING_LINE_SIZE = 1000, /* fits a line of the log */
+    WARNING_LINE_SIZE = 1000, /* buffer size for one warning; it fits a line of the log */
     WARNING_OPERAND_MAX = 400,
     WARNING_PATH_SIZE = 200
 };
 
 struct warning_line {
     char text[WARNING_LINE_SIZE];
-    size_t problem_size; /* if the text is longer, a separator of two bytes and the remedy follow */
+    /* Length of the problem part of `text`; any rest is a 2-byte separator and the remedy. */
+    size_t problem_size;
 };
 
 /* Formats a health warning. If it is too long, shortens the problem and keeps the remedy whole. */
