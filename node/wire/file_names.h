@@ -14,14 +14,15 @@ enum {
     FILE_NAME_LATE_MS = 5000
 };
 
+/* The result of checking whether a name listed in a file record still refers to the file. */
 enum file_name_found {
-    NAME_TRUSTED, /* sure, and not read */
-    NAME_DOUBTED, /* must be read */
-    NAME_READING, /* a read is pending */
+    NAME_TRUSTED, /* the name certainly refers to the file, and was not read */
+    NAME_DOUBTED, /* the name is in doubt, and must be read */
+    NAME_READING, /* a read of the name is in flight */
     NAME_REFERS,
-    NAME_INLINE, /* the inline file, in promotion: no link yet, but the record stays */
-    NAME_GONE,   /* the entry does not refer to the file */
-    NAME_UNKNOWN /* the read was inconclusive */
+    NAME_INLINE, /* the name still has the inline file that is being promoted; the record stays */
+    NAME_GONE,   /* the name's entry does not refer to the file */
+    NAME_UNKNOWN /* the read of the name was inconclusive */
 };
 
 /* A bucket is an overflow list of the file's names, and is itself listed as one of its names. The
@@ -30,18 +31,19 @@ enum { FILE_BUCKET_COUNT_SIZE = 4, FILE_BUCKET_CHANGED = 1 << 30 };
 
 struct file_name {
     struct slice key;
-    uint32_t links; /* for a bucket, its sure names; otherwise 1 */
-    bool changed;   /* for a bucket: modified since its names were counted */
-    bool sure;      /* it certainly refers to the file: no link or unlink is in progress */
+    uint32_t links; /* for an overflow bucket, the number of its confirmed names; otherwise 1 */
+    bool changed;   /* true if this overflow bucket changed since its names were counted */
+    bool sure; /* true if the name certainly refers to the file: no link or unlink is in progress */
     enum file_name_found found;
-    struct toystore_op shown; /* the version that the read found; zero if none */
+    struct toystore_op shown; /* version of the entry that the read found; zero if none */
 };
 
 struct file_names {
-    struct file_name *items; /* in the arena; keys borrow from the record */
+    struct file_name *items; /* array in the arena; the keys borrow from the record */
     size_t count;
-    size_t forgotten; /* names that were dropped from the record; they follow the first `count` */
-    bool told;        /* removing the only name also updates this list, as in a bucket */
+    /* Number of names dropped from the record; they follow the first `count` items. */
+    size_t forgotten;
+    bool told; /* true if removing the only name also updates this list, as in an overflow bucket */
 };
 
 bool file_name_is_bucket(struct slice key);

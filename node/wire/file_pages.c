@@ -1,5 +1,5 @@
-/* file_pages: see file_pages.h. A publication may pass millions of rows through this file, so rows
- * are read and written at fixed positions. */
+/* Encodes and validates the extent pages of large files; see file_pages.h. A publication may pass
+ * millions of rows through this file, so rows are read and written at fixed positions. */
 #include "wire/file_pages.h"
 
 #include "base/byte_order.h"
@@ -8,7 +8,7 @@ enum {
     OFFSET_BITS = 62,
     OP_SIZE = SESSION_SIZE + 8,
     HEADER_SIZE = 8,
-    HEADER_MARK = 0xff, /* its last byte */
+    HEADER_MARK = 0xff, /* last byte of a page's header */
     JOINTS_MIN = 32     /* a leaf with fewer adjoining extents has the score 0 */
 };
 

@@ -1,4 +1,4 @@
-/* file_pages: the pages of a large file as bytes (PROTOCOL 8, "Pages").
+/* file_pages: the encoding of a large file's extent pages (protocol/chunks.md#pages).
  *
  * A file has up to two trees of immutable pages. The leaves of the *extent tree* are rows of
  * extents, in file order. The leaves of the *usage tree* have one row for each chunk of the extent
@@ -25,33 +25,34 @@ enum file_tree { FILE_TREE_EXTENTS, FILE_TREE_USAGE };
 enum {
     FILE_EXTENT_SIZE = 48,
     FILE_USAGE_SIZE = 32,
-    FILE_PAGE_SIZE = 32,          /* of a page's row in a record that is not indexed */
-    FILE_INDEX_SIZE = 88,         /* of a page's row anywhere else */
-    FILE_PAGE_EXTENTS_MAX = 2048, /* rows of any page */
+    FILE_PAGE_SIZE = 32,  /* bytes of a page reference in a file record that is not indexed */
+    FILE_INDEX_SIZE = 88, /* bytes of a page reference in an index page or an indexed record */
+    FILE_PAGE_EXTENTS_MAX = 2048, /* most rows in a page of any kind */
     FILE_HEIGHT_MAX = 32
 };
 
 struct file_extent {
-    uint64_t offset;    /* in the file */
-    uint32_t size;      /* > 0 */
-    uint32_t start;     /* in the chunk, or in the patch bytes */
-    struct op_id chunk; /* none: the patch bytes */
+    uint64_t offset;    /* byte offset in the file */
+    uint32_t size;      /* length in bytes; never 0 */
+    uint32_t start;     /* byte offset in the chunk, or in the record's inline patch bytes */
+    struct op_id chunk; /* chunk that holds the data; zero for the record's inline patch bytes */
     uint32_t chunk_size;
-    uint64_t checksum; /* of the whole chunk: hash64 */
+    uint64_t checksum; /* hash64 of the whole chunk */
 };
 
 struct chunk_usage {
     struct op_id chunk;
     uint32_t size;
-    uint64_t referenced; /* > 0 */
+    uint64_t referenced; /* total size in bytes of the extents that use the chunk; never 0 */
 };
 
-/* What the leaves below a page contain. All zero: unknown, as in a record that is not indexed. */
+/* Totals of the leaves below a page. All zero if unknown, as in a record that is not indexed. */
 struct page_summary {
-    struct op_id first; /* the first chunk; in the extent tree, the first offset as a sequence */
-    uint64_t end;       /* of the last extent; 0 in the usage tree */
-    uint64_t bytes;     /* the sum of the sizes of the extents, or of the chunks */
-    uint64_t count;     /* of extents or chunks */
+    /* Usage tree: id of the first chunk; extent tree: first file offset, in `sequence`. */
+    struct op_id first;
+    uint64_t end;   /* file offset at which the last extent ends; 0 in the usage tree */
+    uint64_t bytes; /* total size of the extents or, in the usage tree, of the chunks */
+    uint64_t count; /* number of extents or, in the usage tree, of chunks */
     /* Extent tree: the fragmentation of the worst leaf, in adjoining extents per MiB of data. Usage
      * tree: the unreferenced bytes of the sparse chunks. */
     uint64_t score;
@@ -60,9 +61,9 @@ struct page_summary {
 struct file_page {
     struct op_id page;
     uint32_t rows;
-    uint64_t checksum; /* of its value: hash64 */
+    uint64_t checksum; /* hash64 of the encoded page */
     enum file_tree tree;
-    unsigned height; /* 0: a leaf */
+    unsigned height; /* height in the tree; 0 for a leaf */
     struct page_summary summary;
 };
 
@@ -109,7 +110,8 @@ static inline bool file_extent_continues(const struct file_extent *extent,
 void file_extent_put(struct buf *out, const struct file_extent *extent);
 void file_usage_put(struct buf *out, const struct chunk_usage *usage);
 void file_index_put(struct buf *out, const struct file_page *page);
-void file_page_put(struct buf *out, const struct file_page *page); /* FILE_PAGE_SIZE bytes */
+/* Appends the short reference to `page`, FILE_PAGE_SIZE bytes, for a record that is not indexed. */
+void file_page_put(struct buf *out, const struct file_page *page);
 
 /* ---- pages ---- */
 

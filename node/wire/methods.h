@@ -7,17 +7,18 @@
 
 /* The permitted callers. Each value admits fewer than the one before it. */
 enum method_gate {
-    GATE_LIMITED_CERT, /* even a client certificate with a scope, which the handler must enforce */
-    GATE_CLIENT_CERT,  /* even a client certificate, unless it has a scope */
-    GATE_ANY,          /* any connection without a client certificate, even before its Hello */
-    GATE_CLIENT,       /* commands and members, after a Hello */
-    GATE_MEMBER        /* storage nodes and mounts, after a Hello */
+    /* Any caller, even with a scoped certificate; the handler enforces the scope. */
+    GATE_LIMITED_CERT,
+    GATE_CLIENT_CERT, /* any caller except one whose client certificate has a scope */
+    GATE_ANY,         /* any connection without a client certificate, even before its Hello */
+    GATE_CLIENT,      /* commands and members, after a Hello */
+    GATE_MEMBER       /* storage nodes and mounts, after a Hello */
 };
 
 /* The members that run the handler. Any other member refuses the request. */
 enum method_server {
     SERVER_ALL,       /* storage nodes and mounts */
-    SERVER_UNSTOPPED, /* the same, until they begin to shut down */
+    SERVER_UNSTOPPED, /* storage nodes and mounts, until they begin to shut down */
     SERVER_STORAGE,   /* storage nodes, even before they have a layout */
     SERVER_REPLICA    /* storage nodes that have a layout */
 };
@@ -25,7 +26,7 @@ enum method_server {
 /* Whether `toystore top` counts the request as load (core/state/load.h). */
 enum method_top {
     TOP_UNCOUNTED,
-    TOP_COUNTED /* it reads or writes a replica's data, and an idle cluster does not send it */
+    TOP_COUNTED /* the request reads or writes replica data, and an idle cluster never sends it */
 };
 
 /* Whether the request serves a client, so that background work yields to it. For the BY_ values,
@@ -47,16 +48,16 @@ enum method_conn {
     CONN_MAIN,
     CONN_BULK_READ,    /* the reply is always a chunk */
     CONN_CHUNK_GET,    /* a get_request that may name a chunk */
-    CONN_CHUNK_WRITE,  /* it may carry a large chunk */
-    CONN_BEFORE_CHUNK, /* it announces a chunk, which must not overtake it */
-    CONN_AFTER_CHUNK   /* it must not overtake the chunks that it names */
+    CONN_CHUNK_WRITE,  /* the request may carry a large chunk */
+    CONN_BEFORE_CHUNK, /* the request announces a chunk, which must not overtake it */
+    CONN_AFTER_CHUNK   /* the request must not overtake the chunks that it names */
 };
 
-/* What the caller concludes from the time until the reply. */
+/* How the caller uses a request's latency. */
 enum method_latency {
-    LATENCY_UNSAMPLED, /* only that the receiver is slow, if the request stays open for long */
-    LATENCY_SAMPLED,   /* also the usual round-trip time: see rpc_p95_ms() */
-    LATENCY_INDIRECT   /* nothing, because the receiver waits for another member */
+    LATENCY_UNSAMPLED, /* only to mark the receiver as slow, if the request stays open for long */
+    LATENCY_SAMPLED,   /* to detect a slow receiver, and as a round-trip sample for rpc_p95_ms() */
+    LATENCY_INDIRECT   /* not at all, because the receiver waits for another member */
 };
 
 /* Whether a Delta may replace the request. Such a method must never fail with UNKNOWN itself,
@@ -74,7 +75,7 @@ struct method_properties {
     enum method_encoding encoding;
 };
 
-/* Indexed by enum wire_method. */
+/* The properties of every RPC method, indexed by enum wire_method. */
 extern const struct method_properties wire_methods[METHOD_COUNT];
 
 #endif

@@ -1,5 +1,6 @@
-/* page_cursor: see page_cursor.h. A child is exactly one level below its parent, so the next page
- * is in the lowest level that has rows left, and no walk can run in a cycle. */
+/* Walks the pages of a file record depth first; see page_cursor.h. A child is exactly one level
+ * below its parent, so the next page is in the lowest level that has rows left, and no walk can run
+ * in a cycle. */
 #include "wire/page_cursor.h"
 
 #include "base/hash.h"

@@ -10,17 +10,18 @@
 
 enum page_walk { WALK_BOTH_TREES, WALK_EXTENT_TREE };
 
-/* A zeroed cursor is at its end. */
+/* The position of a walk over a file's extent and usage pages. A zeroed cursor is at its end. */
 struct page_cursor {
-    struct file_page page; /* the current one */
+    struct file_page page; /* the page that the cursor is at */
     struct arena *arena;
     struct file_pieces pieces;
     uint32_t next_root, root_count;
     struct page_level {
         uint8_t *buffer;
         size_t capacity;
-        struct slice rows;         /* that are still to be visited; in `buffer` */
-    } levels[FILE_HEIGHT_MAX - 1]; /* by the height of those rows */
+        struct slice rows; /* unvisited rows of the index page; they point into `buffer` */
+        /* The open index pages, indexed by the height of their children. */
+    } levels[FILE_HEIGHT_MAX - 1];
 };
 
 /* Positions the cursor before the first page of a record, whose bytes it borrows. The cursor must

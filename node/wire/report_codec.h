@@ -25,7 +25,7 @@
 /* ---- descriptions of the types, which the encoder and the decoder follow ---- */
 
 struct report_field {
-    const char *name; /* NULL ends a struct's fields */
+    const char *name; /* JSON key; NULL ends a struct's array of fields */
     enum report_presence { FIELD_REQUIRED, FIELD_OPTIONAL, FIELD_NULLABLE, FIELD_INLINE } presence;
     const struct report_type *type;
     size_t offset;
@@ -34,9 +34,9 @@ struct report_field {
 struct report_type {
     enum { AS_U64, AS_I64, AS_BOOL, AS_TEXT, AS_BYTES, AS_STRUCT, AS_LIST, AS_MAP } kind;
     size_t size;
-    size_t flags_offset;                        /* of `is_known`, which `is_null` follows */
-    const struct report_field *(*fields)(void); /* of a struct */
-    const struct report_type *item;             /* of a list or map */
+    size_t flags_offset; /* offset of the type's `is_known` flag, which `is_null` follows */
+    const struct report_field *(*fields)(void); /* returns the fields of an AS_STRUCT type */
+    const struct report_type *item;             /* element type of an AS_LIST or AS_MAP type */
 };
 
 /* ---- the structs ---- */

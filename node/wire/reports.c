@@ -1,4 +1,4 @@
-/* reports: see reports.h. */
+/* The type descriptions of the JSON reports, and shared queries on them; see reports.h. */
 #include "wire/reports.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* session_day: the day on which a session began, and ranges of such days (PROTOCOL 8, "Retired
- * ranges").
+/* session_day: the day on which a session began, and ranges of such days
+ * (protocol/sessions.md#retired-ranges).
  *
  * A dated session is 8 random bytes, a tag, and its day. A range has the form of a session, so that
  * it is retired like one: a longer tag, its first day and its last. */
@@ -34,7 +34,8 @@ static inline bool session_is_range(const struct session *session)
     return load_be(session->bytes, SESSION_TAG_AT) == SESSION_RANGE_TAG;
 }
 
-/* Returns SESSION_UNDATED for a range, and for the random session of an older release. */
+/* Returns the day on which a session began, or SESSION_UNDATED for a range and for the random
+ * session of an older release. */
 static inline int session_day(const struct session *session)
 {
     if (session_is_range(session) || load_be(session->bytes + SESSION_TAG_AT, 2) != SESSION_TAG)

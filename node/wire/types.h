@@ -42,8 +42,9 @@ struct node_progress {
     uint64_t writes; /* survives kill -9 */
 };
 
-/* What a member knows of snapshots, passed on with every view (PROTOCOL 12). No field ever
- * decreases. All are zero before protocol version 5. */
+/* What a member knows of snapshots, passed on with every view
+ * (protocol/snapshot-sealing.md#sealing). No field ever decreases. All are zero before protocol
+ * version 5. */
 struct snapshot_marks {
     uint64_t clock_us;   /* the highest stamp */
     uint64_t fence_us;   /* the newest sealed time: no new put is stamped at or before it */
@@ -56,7 +57,7 @@ struct view {
     struct snapshot_marks marks;    /* not compared: they never make a request stale */
 };
 
-/* PROTOCOL: compared in this order. All zero: none. */
+/* protocol/terms.md#eras-views-and-ballots: compared in this order. All zero: none. */
 struct ballot {
     struct era era;
     uint64_t counter;
@@ -98,7 +99,8 @@ struct version {
     size_t cover_count;
 };
 
-/* A version that a register has replaced, and that some moment still shows (PROTOCOL 12). */
+/* A version that a register has replaced, and that some moment still shows
+ * (protocol/snapshots.md#mutable-keys). */
 enum past_how {
     PAST_WHOLE,
     PAST_COPY, /* its value and extra are in a copy; see old_version_copy_name() */
@@ -128,7 +130,7 @@ struct reg {
 struct sloppy {
     struct version version;
     struct ballot sees;
-    uint64_t since_us; /* its stamp (PROTOCOL 12); 0: it has none */
+    uint64_t since_us; /* its stamp (protocol/snapshots.md#stamps); 0: it has none */
     uint64_t first_us; /* the earliest stamp among it and the sloppy puts that it replaced */
 };
 
@@ -140,8 +142,9 @@ static inline bool sloppy_is_unstamped(const struct sloppy *sloppy)
     return sloppy->since_us == SLOPPY_UNSTAMPED;
 }
 
-/* The fields that only records of immutable keys have, from protocol version 5 (PROTOCOL 8). All
- * are zero in a *plain* record, which has its value and is not deleted. */
+/* The fields that only records of immutable keys have, from protocol version 5
+ * (protocol/chunks.md#heads-and-bodies). All are zero in a *plain* record, which has its value and
+ * is not deleted. */
 struct chunk_fields {
     uint64_t body_size;   /* not 0: the record is a head, and the value is a body of this size */
     uint64_t deleted_us;  /* not 0: deleted at this stamp, and kept only for snapshots */
