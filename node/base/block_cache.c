@@ -1,3 +1,4 @@
+/* block_cache: a per-thread cache of small freed heap blocks; see block_cache.h. */
 #include "base/block_cache.h"
 #include "base/pool.h"
 

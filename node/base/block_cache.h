@@ -9,11 +9,11 @@
 
 #include "base/base.h"
 
-enum { BLOCK_CACHE_SIZE_MAX = 1024 }; /* larger blocks are not cached */
+enum { BLOCK_CACHE_SIZE_MAX = 1024 }; /* bytes; larger blocks are not cached */
 
-/* Like base_realloc(NULL, size). */
+/* Allocates `size` bytes, from the thread's cache if possible, like base_realloc(NULL, size). */
 void *block_cache_alloc(size_t size);
-/* Like free(). */
+/* Frees a heap block like free(), but may keep it in the thread's cache for reuse. */
 void block_cache_free(void *block);
 /* Frees the calling thread's cached blocks, unless it has done so within a second. After a burst,
  * they would keep many pages from being returned to the system. */

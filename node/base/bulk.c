@@ -18,7 +18,7 @@
 #endif
 
 enum {
-    PADDING = 1024,        /* on each side; enough for the headers of a message */
+    PADDING = 1024,        /* spare bytes on each side of a value, for message headers */
     CAPACITY_STEP = 16384, /* capacities are multiples of this */
     SPARE_BYTES_MAX = 64 << 20,
     CHECKSUMS_MAX = 4
@@ -32,13 +32,13 @@ struct checksum {
 struct bulk {
     uint8_t *memory;
     size_t capacity;
-    size_t refs;       /* blobs; 0: it is spare */
-    struct slice used; /* the rest is padding */
+    size_t refs;       /* blobs that refer to the buffer; 0: it is kept for reuse */
+    struct slice used; /* the bytes in use; the rest of the buffer is padding */
     bool is_wrapped;   /* bulk_insert() has taken the padding */
     struct checksum checksums[CHECKSUMS_MAX];
-    unsigned checksum_count; /* ever; the oldest is replaced */
+    unsigned checksum_count; /* checksums cached so far; a new one replaces the oldest */
     struct list spare;
-    unsigned freed_at; /* `trims` at that time */
+    unsigned freed_at; /* number of bulk_trim() calls before the buffer was freed */
 };
 
 static struct {

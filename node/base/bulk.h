@@ -43,7 +43,8 @@ uint64_t bulk_checksum(struct slice bytes, uint64_t seed);
 /* Returns `outer` with `inner` inserted at the offset `at`. The first time that `inner` is all of
  * a bulk buffer, `outer` goes into the buffer's padding, and `inner` is not copied. */
 struct blob *bulk_insert(struct slice outer, size_t at, struct slice inner);
-/* Returns true if bulk_insert() would not copy `inner`. */
+/* Returns true if `inner` lies in a bulk buffer with unused padding around it, so that
+ * bulk_insert() would not copy it. */
 bool bulk_has_padding(struct slice inner);
 
 /* Declares that `inner` is all that is still used of its bulk buffer. The rest becomes padding. */
@@ -54,12 +55,11 @@ void bulk_drop_before(const uint8_t *first);
  * Returns NULL unless `bytes` are the last used bytes of a bulk buffer with enough space. */
 struct blob *bulk_extend(struct slice bytes, size_t size);
 
-/* Returns true if no other blob refers to the bulk buffer of `blob`, which may then be rewritten.
- */
+/* Returns true if no other blob shares the bulk buffer of `blob`, which may then be rewritten. */
 bool bulk_reuse(struct blob *blob);
 
-/* Freed buffers are kept, because new ones cost a page fault per 4 KiB. This returns to the system
- * those that have not been needed since its last call. */
+/* Returns to the system the freed bulk buffers that have not been reused since the last call. Freed
+ * buffers are kept until then, because new ones cost a page fault per 4 KiB. */
 void bulk_trim(void);
 
 /* Drops a reference to the buffer. After the last one, the buffer is kept for reuse. */

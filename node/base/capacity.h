@@ -1,4 +1,4 @@
-/* capacity: when a container that doubles as it grows gives its space back.
+/* capacity: decides when a container that grows by doubling should shrink again.
  *
  * A container halves once three quarters of it are unused. It is then half full, so the number of
  * operations between two resizes is proportional to the number of items that a resize copies. The

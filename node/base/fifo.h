@@ -10,9 +10,9 @@
 struct fifo {
     uint8_t *ring;
     size_t item_size;
-    size_t oldest; /* its index in `ring` */
+    size_t oldest; /* index in `ring` of the oldest item */
     size_t count;
-    size_t capacity; /* 0, or a power of two */
+    size_t capacity; /* items that `ring` can hold: 0, or a power of two */
 };
 
 /* Appends an item, and returns it uninitialized. `item_size` is the same in every call. */

@@ -1,5 +1,5 @@
-/* image: copies structures into a byte string, or back. One function describes a structure for both
- * directions, so that they cannot differ.
+/* image: serializes structures into a byte string, or loads them from it. One function describes a
+ * structure for both directions, so that they cannot differ.
  *
  * An image has the layout of the memory. Only the build that has saved it may load it, and only
  * after verifying a checksum. */
@@ -9,9 +9,9 @@
 #include "base/buf.h"
 
 struct image {
-    struct buf *out; /* NULL: the image is being loaded */
+    struct buf *out; /* receives the serialized bytes; NULL while the image is being loaded */
     struct slice in;
-    bool is_short; /* a load has passed the end, and has returned zeros */
+    bool is_short; /* true if a load has run beyond the end of `in`, and has returned zeros */
 };
 
 static inline bool image_loads(const struct image *image)
@@ -43,10 +43,11 @@ static inline void image_bytes(struct image *image, void *data, size_t size)
         memset(data, 0, size);
 }
 
-/* For an object without pointers. */
+/* Saves an object to the image, or loads it from there. The object must contain no pointers. */
 #define IMAGE_VALUE(image, object) image_bytes(image, &(object), sizeof(object))
 
-/* For a number of items that follow, each of which takes at least one byte. */
+/* Saves or loads the number of items that follow, each of which takes at least one byte. Loading a
+ * number above the remaining bytes sets `is_short`, and yields 0. */
 static inline void image_count(struct image *image, size_t *count)
 {
     IMAGE_VALUE(image, *count);

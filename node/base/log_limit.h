@@ -11,9 +11,9 @@ enum { LOG_LIMIT_LINES = 5, LOG_LIMIT_PERIOD_MS = 30000, LOG_LIMIT_LINE_SIZE = 5
 
 struct log_limit {
     uint64_t period_end_us;
-    unsigned lines;      /* that have passed in this period */
-    uint64_t suppressed; /* since the last summary */
-    uint64_t importance; /* of `kept` */
+    unsigned lines;      /* lines that were logged in this period */
+    uint64_t suppressed; /* lines that were suppressed since the last summary */
+    uint64_t importance; /* importance of the suppressed line in `kept`, the highest so far */
     char kept[LOG_LIMIT_LINE_SIZE];
 };
 

@@ -9,11 +9,11 @@
 
 struct mount_entry {
     const char *id, *parent_id, *device;
-    unsigned minor;    /* of `device`, which is MAJOR:MINOR */
-    const char *root;  /* the directory of the file system that it shows; "/" for all of it */
-    const char *point; /* where it is mounted */
+    unsigned minor;    /* minor device number, parsed from `device` (MAJOR:MINOR) */
+    const char *root;  /* directory of the file system that is mounted; "/" for all of it */
+    const char *point; /* path of the mount point */
     const char *type, *source;
-    const char *options, *superblock_options; /* comma-separated */
+    const char *options, *superblock_options; /* comma-separated lists of options */
 };
 
 typedef void mount_entry_fn(void *arg, const struct mount_entry *mount);
@@ -36,6 +36,6 @@ void mount_table_free(struct mount_table *table);
 const struct mount_entry *mount_table_find(const struct mount_table *table, const char *path);
 /* Returns the rest of `path` below the mount point: empty, or beginning with a slash. */
 const char *mount_entry_rest(const struct mount_entry *mount, const char *path);
-bool mount_entry_is_toystore(const struct mount_entry *mount); /* accepts NULL */
+bool mount_entry_is_toystore(const struct mount_entry *mount); /* false if `mount` is NULL */
 
 #endif

@@ -10,8 +10,8 @@
 /* Occupies each standard descriptor that is closed, so that no socket or file takes its number and
  * receives the output. Using such a descriptor still fails with EBADF. */
 void output_begin(void);
-/* Write data to standard output, and flush it. Both return false once any write has failed, and
- * keep the cause for output_end(). */
+/* These write data to standard output, and flush it, respectively. Both return false once any write
+ * has failed, and keep the cause for output_end(). */
 bool output_write(struct slice data);
 bool output_flush(void);
 /* Flushes standard output, and returns `status`. If any output was lost, prints the cause after the

@@ -15,16 +15,16 @@
 
 enum { QUOTE_RESULTS = 16 };
 
-/* For a name on a terminal or in a log. A name with an unsafe character, a double quote or a
+/* Quotes a name for a terminal or a log. A name with an unsafe character, a double quote or a
  * backslash is put in double quotes, with the escapes of C. Other names stay as they are. */
 const char *quote_name(const char *name);
 const char *quote_name_bytes(struct slice name);
 /* Like quote_name_bytes(), for a caller that prints the double quotes itself. */
 const char *quote_escaped(struct slice name);
 
-/* For a name in a suggested command: one word, on one line, that a POSIX shell expands to `name`.
- * Only a name that ends with a newline needs $'...', which older shells than bash lack. No argument
- * can hold a NUL, so the word for such a name makes the shell refuse the command. */
+/* Quotes a name for a suggested command. Returns one word, on one line, that a POSIX shell expands
+ * to `name`. Only a name that ends with a newline needs $'...', which older shells than bash lack.
+ * No argument can hold a NUL, so the word for such a name makes the shell refuse the command. */
 const char *quote_shell(const char *name);
 const char *quote_shell_bytes(struct slice name);
 /* Like quote_shell_bytes(), for the first operand after all options: puts "-- " before a name that
@@ -42,8 +42,8 @@ const char *quote_hex(struct slice bytes);
 /* Reverses quote_hex(), up to the first character that is no digit. The bytes are not safe to
  * print. They end with a NUL, and last like the other results. */
 struct slice quote_unhex(const char *hex);
-/* For text that is JSON already: gives \u escapes to the unsafe characters that JSON allows in a
- * string. The value stays the same. */
+/* Makes encoded JSON safe to print: replaces the unsafe characters that JSON allows in a string
+ * with \u escapes. The value stays the same. */
 const char *quote_json(const char *encoded);
 void quote_append_json(struct buf *out, struct slice encoded);
 

@@ -1,20 +1,21 @@
 /* record_delta: describes a value as a small change to the previous value of its key.
  *
  * A small write to a large file repeats most of the file record, and deleting a small file keeps
- * its content in the record for snapshots. Members send such records as deltas (PROTOCOL 4), and
- * the store writes them as RocksDB merge operands.
+ * its content in the record for snapshots. Members send such records as deltas
+ * (protocol/exclusive-put.md#deltas), and the store writes them as RocksDB merge operands.
  *
- * A delta is a row of steps, each beginning with a 32-bit little-endian word: the length times two,
- * plus one for a copy. A copy is followed by a word with its offset in the base, any other step by
- * its bytes. */
+ * A delta is a sequence of steps, each beginning with a 32-bit little-endian word: the length times
+ * two, plus one for a copy. A copy is followed by a word with its offset in the base, any other
+ * step by its bytes. */
 #ifndef TOYSTORE_BASE_RECORD_DELTA_H
 #define TOYSTORE_BASE_RECORD_DELTA_H
 
 #include "base/buf.h"
 
 enum {
-    RECORD_DELTA_VALUE_MIN = 2 << 10, /* below this, a delta saves less than it costs */
-    RECORD_DELTA_VALUE_MAX = 64 << 10 /* of a base and of a result */
+    /* Bytes; for a smaller value, a delta costs more than it saves. */
+    RECORD_DELTA_VALUE_MIN = 2 << 10,
+    RECORD_DELTA_VALUE_MAX = 64 << 10 /* maximum bytes of a delta's base, and of its result */
 };
 
 /* Appends to `out` a delta that turns `base` into `value`. */

@@ -17,35 +17,39 @@
 
 enum { SCRATCH_BUFFER_SIZE = 1 << 20, SCRATCH_BUFFER_SIZE_MIN = 128 };
 
-/* Both calls block, transfer all bytes, and return 0 or a negative errno. */
+/* The temporary file behind a scratch space. Both calls block, transfer all bytes, and return 0 or
+ * a negative errno. */
 struct scratch_file {
     int (*read_at)(struct scratch_file *file, uint64_t offset, void *data, size_t size);
     int (*write_at)(struct scratch_file *file, uint64_t offset, const void *data, size_t size);
-    const char *directory; /* for messages */
+    const char *directory; /* directory of the file, for error messages */
 };
 
 struct scratch {
-    /* The owner sets this while its thread may block. Reading or writing an array requires it. */
+    /* The backing file. Set it only while the calling thread may block. Reading or writing an array
+     * requires it. */
     struct scratch_file *file;
-    int error; /* of the file, or -EUCLEAN for a wrong checksum */
+    int error; /* first error: the file's negative errno, or -EUCLEAN for a wrong checksum */
     size_t buffer_size, page_size, pages_max;
-    struct map pages;        /* by their number in the file */
-    struct list by_age;      /* the same pages, the least recently used first */
-    struct buf free_extents; /* uint32_t */
-    struct buf held_extents; /* unused, but a checkpoint refers to them */
+    struct map pages;        /* cached pages, by their page number in the file */
+    struct list by_age;      /* cached pages, the least recently used first */
+    struct buf free_extents; /* uint32_t numbers of the file's extents that can be reused */
+    struct buf held_extents; /* freed extents that a checkpoint still refers to */
     uint32_t extent_count;
-    uint64_t seed; /* of the newest array. A random start tells the pages of two processes apart */
-    /* Optional. Runs after each access that has missed the cache, and so sees `error` before any
-     * reader gets zeros. It may end the process, and must not use the space. */
+    /* Checksum seed of the newest array. It starts at random, so that the pages of two processes
+     * differ. */
+    uint64_t seed;
+    /* Optional callback after each page cache miss, so it can check `error` before any reader gets
+     * zeros. It may end the process, and must not use the scratch space. */
     void (*after_miss)(void);
 };
 
-/* A zeroed array is empty. */
+/* A growing byte array whose pages may be swapped out to a file. A zeroed array is empty. */
 struct scratch_array {
-    struct buf extents; /* uint32_t: the place in the file of each group of pages */
-    size_t discarded;   /* extents */
-    size_t saved;       /* a checkpoint refers to so many of the first extents */
-    uint64_t seed;      /* of its checksums, so that no page of another array passes for its own */
+    struct buf extents; /* uint32_t extent number in the file for each group of pages */
+    size_t discarded;   /* number of leading extents that were released for reuse */
+    size_t saved;       /* number of leading extents that a checkpoint refers to */
+    uint64_t seed;      /* seeds the page checksums, so that another array's pages fail them */
     uint64_t size;
 };
 
@@ -72,7 +76,8 @@ void scratch_write(struct scratch *scratch, const struct scratch_array *array, u
 void scratch_discard(struct scratch *scratch, struct scratch_array *array, uint64_t end);
 void scratch_array_free(struct scratch *scratch, struct scratch_array *array);
 
-/* Save or load a checkpoint, without blocking. A space or array that is loaded must be new. */
+/* These save a scratch space or an array to a checkpoint, or load it from there, without blocking.
+ * A space or array that is loaded must be new. */
 struct image;
 void scratch_image(struct image *image, struct scratch *scratch);
 void scratch_array_image(struct image *image, struct scratch_array *array);

@@ -8,7 +8,7 @@
 
 #include "base/scratch.h"
 
-/* Starts zeroed, except for `scratch`. */
+/* A hash table that spills to a temporary file. Zero it, and then set `scratch`. */
 struct scratch_map {
     struct scratch *scratch;
     struct scratch_array slots, records;

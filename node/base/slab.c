@@ -15,7 +15,7 @@ struct released {
 struct block {
     struct list link; /* in slab->open, unless the block is full */
     struct released *released;
-    size_t count; /* of live objects */
+    size_t count; /* allocated objects in this block */
     alignas(SLAB_SIZE_STEP) uint8_t objects[];
 };
 

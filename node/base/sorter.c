@@ -15,9 +15,9 @@ struct header {
 
 struct sorter_run {
     struct scratch_array bytes;
-    uint64_t at;     /* in a merge: the offset of `head` */
-    struct buf head; /* and the record there */
-    size_t rank;     /* a run with a lower one has earlier records */
+    uint64_t at;     /* during a merge: offset in the run of its next record */
+    struct buf head; /* during a merge: a copy of the run's next record */
+    size_t rank;     /* breaks ties between equal keys: lower for a run that was added earlier */
 };
 
 static struct sorter_record record_at(const uint8_t *bytes)

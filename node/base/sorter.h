@@ -18,20 +18,20 @@ struct sorter {
     struct scratch *scratch;
     enum {
         SORTER_ADDING,
-        SORTER_SEALED, /* it has runs, and their merge has not begun */
+        SORTER_SEALED, /* the input has ended, and the merge of the sorted runs has not begun */
         SORTER_READING
     } state;
-    struct buf records;      /* the buffer */
-    size_t next;             /* READING: the offset of the next record in the buffer */
-    size_t last;             /* ADDING: the offset of the last record in the buffer */
-    bool is_unsorted;        /* the buffer */
-    struct buf run_end;      /* the last key of the last run */
-    struct sorter_run *runs; /* READING: a heap of those that have records left */
+    struct buf records;      /* in-memory buffer of the records being added or read */
+    size_t next;             /* while reading: offset in `records` of the next record */
+    size_t last;             /* while adding: offset in `records` of the last record */
+    bool is_unsorted;        /* true if the buffered records are not in key order */
+    struct buf run_end;      /* last key of the newest sorted run */
+    struct sorter_run *runs; /* sorted runs; while reading, a heap of those with records left */
     size_t run_count;
 };
 
 struct sorter_record {
-    struct slice key, value; /* not aligned */
+    struct slice key, value; /* their bytes may be at unaligned addresses */
 };
 
 void sorter_init(struct sorter *sorter, struct scratch *scratch);
@@ -50,7 +50,7 @@ void sorter_seal(struct sorter *sorter);
  * sorter_peek() or sorter_do_io() that follows sorter_pop(). */
 bool sorter_peek(struct sorter *sorter, struct sorter_record *ret);
 void sorter_pop(struct sorter *sorter);
-/* sorter_peek() and sorter_pop() in one. */
+/* Returns the next record of a sealed sorter and consumes it, or returns false at the end. */
 bool sorter_next(struct sorter *sorter, struct sorter_record *ret);
 
 /* Returns true if the buffer is full, or must be filled before the next sorter_peek(). */
@@ -68,7 +68,7 @@ static inline struct slice sorter_value_take(struct slice value, void *ret, size
     return slice_of(value.data + size, value.size - size);
 }
 
-/* Writes a number in 8 bytes that sort as the number does, and reads it back. */
+/* These encode a number as an 8-byte key that sorts in numeric order, and decode such a key. */
 struct slice sorter_key_of_u64(uint8_t *bytes, uint64_t number);
 uint64_t sorter_key_to_u64(const uint8_t *bytes);
 

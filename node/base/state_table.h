@@ -4,8 +4,8 @@
  *
  *     #define STATE(name) GET_##name
  *     #define TO(name)    (1u << GET_##name)
- *     #define GET_STATES(S) S(ASK, get_ask, TO(REPAIR) | TO(DONE)) S(REPAIR, get_repair,
- * TO(DONE))... enum { GET_STATES(OPERATION_ENUM) };
+ *     #define GET_STATES(S) S(ASK, get_ask, TO(REPAIR) | TO(DONE)) S(REPAIR, ...) ...
+ *     enum { GET_STATES(OPERATION_ENUM) };
  *
  * A new operation is in the first state without having entered it. */
 #ifndef TOYSTORE_BASE_STATE_TABLE_H
@@ -18,7 +18,8 @@ struct state_rule {
     uint32_t next; /* a mask of the states that may follow */
 };
 
-/* Columns of a list of states. */
+/* These expand one entry of a list of states to its enum constant, its transition rule, or its
+ * entry function. */
 #define OPERATION_ENUM(name, enter, next)  STATE(name),
 #define OPERATION_RULE(name, enter, next)  [STATE(name)] = {#name, next},
 #define OPERATION_ENTER(name, enter, next) [STATE(name)] = (enter),

@@ -1,3 +1,4 @@
+/* text: reads text files in the encodings that editors save; see text.h. */
 #include "base/text.h"
 
 #include "base/buf.h"

@@ -1,3 +1,4 @@
+/* utc: formats a time for use in file names; see utc.h. */
 #include "base/utc.h"
 
 #include <time.h>

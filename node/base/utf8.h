@@ -12,8 +12,8 @@ bool utf8_is_valid(struct slice bytes);
 /* Returns true for a byte that can only be the second, third or fourth of a character. */
 bool utf8_is_continuation(uint8_t byte);
 
-/* Round `offset` down or up to the start of a character or an end of `text`, so that a cut there
- * splits no character. The text may be invalid. */
+/* These round `offset` down or up to the start of a character or an end of `text`, so that a cut
+ * there splits no character. The text may be invalid. */
 size_t utf8_round_down(struct slice text, size_t offset);
 size_t utf8_round_up(struct slice text, size_t offset);
 

@@ -15,7 +15,7 @@ struct waitq {
 
 struct waiter {
     struct list link;
-    uint64_t upto; /* see waitq_add_upto() */
+    uint64_t upto; /* counter value at which waitq_wake_upto() wakes this waiter */
     waitq_fn *done;
     void *arg;
 };
@@ -41,7 +41,7 @@ static inline void waitq_add(struct waitq *queue, waitq_fn *done, void *arg)
     waitq_add_upto(queue, 0, done, arg);
 }
 
-/* Moves the waiters that need at most `reached` to the end of `to`, without waking them. */
+/* Moves the waiters whose `upto` is at most `reached` to the end of `to`, without waking them. */
 static inline void waitq_move_upto(struct waitq *to, struct waitq *from, uint64_t reached)
 {
     if (!list_linked(&to->waiters))

@@ -8,8 +8,8 @@
 
 enum mistyped_kind {
     MISTYPED_NAME,
-    MISTYPED_HOST, /* with an optional port */
-    MISTYPED_PATH, /* of this machine */
+    MISTYPED_HOST, /* a host name or address, with an optional port */
+    MISTYPED_PATH, /* a path on this machine */
     MISTYPED_KEY   /* a path in the store */
 };
 

@@ -1,3 +1,4 @@
+/* certificate: derives the certificate authorities, and issues certificates; see certificate.h. */
 #include "secret/certificate.h"
 
 #include <arpa/inet.h>

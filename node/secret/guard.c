@@ -1,3 +1,4 @@
+/* guard: creates a process's credentials for TLS and for datagrams; see guard.h. */
 #include "secret/guard_priv.h"
 
 #include "base/byte_order.h"

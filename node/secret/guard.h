@@ -14,7 +14,7 @@ struct guard;
 struct guard *guard_new(const struct secrets *secrets, const char *host, char *error,
                         size_t error_size);
 void guard_free(struct guard *guard);
-/* Whether peers without a secret are also accepted, as callers and as servers. */
+/* Whether peers without a secret are also accepted, on incoming and on outgoing connections. */
 bool guard_is_open(const struct guard *guard);
 const struct secret_ids *guard_secret_ids(const struct guard *guard);
 
@@ -37,7 +37,7 @@ bool tls_has_pending(const struct tls *tls);
 bool tls_write(struct tls *tls, struct slice plain, struct buf *bytes);
 /* Whether the TLS handshake is complete. */
 bool tls_ready(const struct tls *tls);
-/* Whether `guard` would also accept the peer's certificate. */
+/* Whether the peer's certificate is also valid under the certificate authorities of `guard`. */
 bool tls_is_trusted(const struct tls *tls, const struct guard *guard);
 /* Whether the peer has a client certificate, and therefore no secret. */
 bool tls_is_client(const struct tls *tls);

@@ -1,3 +1,4 @@
+/* secrets: parses the secret file, and derives keys and passwords from it; see secrets.h. */
 #include "secret/secrets.h"
 
 #include "base/text.h"

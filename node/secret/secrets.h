@@ -27,8 +27,8 @@ int secret_new(char *ret, size_t size);
 /* Derives the password for HTTP requests from the secret. Returns it, for the caller to free, or
  * NULL on failure. */
 char *secret_password(const char *secret);
-/* Derive the secret for limited scopes (rules/access_scope.h), and from it the password for one
- * scope name. Both return strings as secret_password() does. */
+/* These derive the secret for limited scopes (rules/access_scope.h), and from it the password for
+ * one scope name. Both return a string that the caller frees, or NULL on failure. */
 char *secret_of_rights(const char *secret);
 char *scope_password(const char *secret_of_rights, struct slice name);
 /* Derives a key of `size` bytes for one purpose with HKDF. The key reveals nothing about other keys

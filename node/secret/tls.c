@@ -11,7 +11,7 @@ static const uint64_t KEY_BYTES_MAX = 256 << 20;
 struct tls {
     SSL *ssl;
     uint64_t sealed; /* bytes encrypted with the current key */
-    struct slice in; /* not read by OpenSSL yet */
+    struct slice in; /* received bytes that OpenSSL has not read yet */
     struct buf *out; /* receives OpenSSL's output */
     bool ready;
 };

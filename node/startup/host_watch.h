@@ -9,16 +9,18 @@
 #include "startup/host.h"
 
 struct host_watch {
-    /* Set by the caller, and valid until host_watch_stop(). */
+    /* The caller sets the next five fields, which must stay valid until host_watch_stop(). */
     const struct toystore_config *config;
     const struct options_more *more;
-    const char *address; /* that the node advertises */
+    const char *address; /* the address that the node currently advertises */
     void (*on_found)(void *arg, const char *address);
     void *arg;
 
     pthread_t thread;
-    int stop_fd;    /* -1: no thread runs */
-    int changes_fd; /* -1: the kernel reports no changes, so the thread keeps checking */
+    int stop_fd; /* descriptor that wakes the thread to end it; -1: no thread runs */
+    /* Socket on which the kernel reports address and route changes; -1: there is none, so the
+     * thread polls. */
+    int changes_fd;
     bool has_found;
 };
 

@@ -9,7 +9,8 @@
 #include <malloc.h>
 
 enum {
-    PAUSE_MIN_US = 10000000, /* pages that are needed again cost one fault in this time */
+    /* Minimum time between trims; a page that is needed again faults once per trim. */
+    PAUSE_MIN_US = 10000000,
     PAUSE_PER_CPU_TIME = 1000
 };
 

@@ -8,7 +8,8 @@
 
 #include <stdbool.h>
 
-/* As in the units of fs/service. With -1000, not even a process that leaks could be killed. */
+/* The oom_score_adj of toystore's programs, as in the systemd units of fs/service. With -1000, not
+ * even a process that leaks could be killed. */
 enum { OOM_SCORE_PROTECTED = -900 };
 
 /* These read and write oom_score_adj, and return false if they cannot. */

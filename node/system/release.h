@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_RELEASE_H
 #define TOYSTORE_RELEASE_H
 
-/* For example "0.2.0+g863fc5a8", or "0.2.0" if the commit is unknown. */
+/* The version of this build, such as "0.2.0+g863fc5a8", or "0.2.0" if the commit is unknown. */
 extern const char release_version[];
 
 #endif

@@ -13,7 +13,8 @@
 enum {
     TRUSTED_FOREIGN_LINK = -4000, /* the path has a link that root does not follow */
     TRUSTED_FOREIGN_DIRECTORY = -4001,
-    TRUSTED_FOREIGN_FILE = -4002, /* for callers of trusted_may_be_planted() */
+    /* Another user may have planted the file; see trusted_may_be_planted(). */
+    TRUSTED_FOREIGN_FILE = -4002,
 };
 
 /* Opens the directory `path`, relative to `base` as in openat(2). Unless `create_mode` is 0,
@@ -29,18 +30,19 @@ int trusted_open_parent(const char *path, mode_t create_mode, const char **ret_n
 
 /* A path, resolved to an open directory and a name in it. */
 struct trusted_entry {
-    int directory; /* O_PATH; valid if `name` is set */
+    int directory; /* O_PATH descriptor of the parent directory; valid if `name` is set */
     struct stat directory_attr;
-    char *name;         /* need not exist */
+    char *name;         /* the last path component, which need not exist */
     bool is_descriptor; /* the name is a link of /proc to an open file, as for /dev/stdout */
 };
-enum trusted_last { TRUSTED_FOLLOW_LAST, TRUSTED_KEEP_LAST }; /* a link as the last component */
+/* Whether to follow a symbolic link that is the last component of a path. */
+enum trusted_last { TRUSTED_FOLLOW_LAST, TRUSTED_KEEP_LAST };
 
 /* Resolves the path of a file. Root follows another user's link as the last component only into a
  * directory of that user. Returns 0 or a negative errno; call trusted_entry_close() in both cases.
  */
 int trusted_resolve(const char *path, enum trusted_last last, struct trusted_entry *ret);
-void trusted_entry_close(struct trusted_entry *entry); /* accepts a zeroed one */
+void trusted_entry_close(struct trusted_entry *entry); /* the entry may be zeroed */
 /* Returns true if the caller is root, and another user may have put the file `attr` at `entry`. */
 bool trusted_may_be_planted(const struct trusted_entry *entry, const struct stat *attr);
 
