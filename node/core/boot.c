@@ -1,5 +1,5 @@
 /* boot: from a data directory to a running node: who it is, what it kept, what it may have
- * forgotten (PROTOCOL 7, Forgetting and Copies of a directory).
+ * forgotten (protocol/recovery.md#lost-state, protocol/rollbacks.md#detecting-a-rollback).
  *
  * Steps, each begun by the result of the one before: scan META, handing each pair to its module;
  * load the summary and the hints; note the new start (nonce, not clean), fsynced, BEFORE anything
@@ -231,8 +231,8 @@ static void refuse_start(struct core *core)
     disk_commit(core, &batch, true, resume_to(on_refused, 0, 0));
 }
 
-/* The other members count on the role: a head must never pass for a copy (PROTOCOL 25). Returns
- * false after stopping the node. */
+/* The other members count on the role: a head must never pass for a copy
+ * (protocol/witnesses.md#rules). Returns false after stopping the node. */
 static bool keeps_role(struct core *core)
 {
     if (core->self.witness == core->config.witness)

@@ -1,3 +1,4 @@
+/* client_traffic: decides which RPC requests serve clients; see client_traffic.h. */
 #include "core/client_traffic.h"
 
 #include "core/state/pace.h"

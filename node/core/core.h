@@ -23,7 +23,7 @@ void core_start(struct core *core, uint64_t now_us, int64_t wall_us, struct acti
 void core_step(struct core *core, const struct core_event *event, struct actions *out);
 uint64_t core_deadline(const struct core *core); /* in now_us; UINT64_MAX: none */
 void core_free(struct core *core);
-/* Gets are not answered from memory (PROTOCOL 10). */
+/* Gets are not answered from memory (protocol/leases.md#key-leases). */
 void core_ask_always(struct core *core, bool always);
 /* Sets what the report "status" says about this process's secrets. */
 struct secret_ids;

@@ -1,5 +1,6 @@
-/* index_standing: what the other members know about the age of this node's data directory. The body
- * store needs that before it frees anything that its index does not know (PROTOCOL 8). */
+/* index_standing: determines from the other members whether this node's data directory is current
+ * or was rolled back. The body store needs that before it frees anything that its index does not
+ * know (protocol/chunks.md#bodies-after-a-rollback). */
 #ifndef TOYSTORE_CORE_INDEX_STANDING_H
 #define TOYSTORE_CORE_INDEX_STANDING_H
 

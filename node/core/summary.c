@@ -13,7 +13,8 @@
 
 enum {
     SUMMARY_FORMAT = 1,
-    ROW_BYTES = 30 << 10, /* a larger value would get a file of its own, which could go missing */
+    /* Bytes per stored row; a larger value would get a file of its own, which could go missing. */
+    ROW_BYTES = 30 << 10,
     CHECKSUM_SIZE = sizeof(struct hash128)
 };
 

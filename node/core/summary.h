@@ -1,6 +1,6 @@
-/* summary: what memory keeps about the indexes of the store: the hash trees, and the counts of
- * tombstones and retained items, with the states of the partitions. A clean stop stores it, so that
- * the next start reads no index (PROTOCOL 6, "Starting").
+/* summary: the in-memory state that is derived from the indexes of the store: the hash trees, and
+ * the counts of tombstones and retained items, with the states of the partitions. A clean stop
+ * stores it, so that the next start reads no index (protocol/anti-entropy.md#starting).
  *
  * The stored summary is a cache. It names the start that wrote it, and is used only by the very
  * next one. Whatever it does not supply is recounted in the background. */
@@ -23,10 +23,12 @@ void summary_store_and_stop(struct core *core);
  * for them. `partitions` is the result of summary_scan_partitions(). */
 void summary_put(const struct core *core, const struct core_event *partitions, struct batch *batch);
 
-/* The parts of a stored summary, which they borrow from. A zeroed one supplies nothing. */
+/* The decoded state that a clean stop has saved. The slices borrow from the stored bytes. A zeroed
+ * struct supplies nothing. */
 struct summary {
-    bool has_no_drops;       /* see collect_has_drops() */
-    struct slice partitions; /* a copy of their rows */
+    /* True if no collected tombstone is left on disk (collect_has_drops()). */
+    bool has_no_drops;
+    struct slice partitions; /* copy of the partitions' state rows (META_PARTITION) */
     struct slice sections[RECOUNT_IDS];
 };
 

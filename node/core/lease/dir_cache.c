@@ -21,23 +21,27 @@
 
 enum {
     DIRECTORIES_MAX = 4096,
-    TOTAL_ENTRIES_MAX = 1 << 16, /* over all directories, about 250 bytes each */
-    RECORD_BYTES_MAX = 1 << 20,  /* over all records of own puts; more would slow creates */
-    ENTRIES_MIN = 64,            /* the smallest page worth prefetching */
-    ENTRIES_PER_GET = 32,        /* this many entries cost little more than one get */
-    TRIAL_ENTRIES = 4096,        /* beyond this, cache hits must pay for the prefetching */
-    COUNTERS = 1024,             /* lookup statistics; directories share them by hash */
-    RECALL_BACKOFF_MS = 1000,    /* no caching after another session's change */
+    TOTAL_ENTRIES_MAX = 1 << 16, /* cached entries of all directories, about 250 bytes each */
+    /* Total size of the cached records of own puts; more would slow creates. */
+    RECORD_BYTES_MAX = 1 << 20,
+    ENTRIES_MIN = 64,     /* the smallest page worth prefetching */
+    ENTRIES_PER_GET = 32, /* this many entries cost little more than one get */
+    /* Entries that are prefetched before cache hits must justify more. */
+    TRIAL_ENTRIES = 4096,
+    COUNTERS = 1024, /* lookup statistics; directories share them by hash */
+    /* Time without caching a directory after another session has changed it. */
+    RECALL_BACKOFF_MS = 1000,
     REFUSAL_BACKOFF_MS = 100,
-    RENEW_ENTRIES_MIN = 256, /* a smaller directory is cheap to list again */
-    RENEWALS_MAX = 50,       /* then it is listed again, which drops collected tombstones */
+    RENEW_ENTRIES_MIN = 256, /* a directory with fewer entries is listed again, not renewed */
+    /* Lease renewals before a new listing, which drops collected tombstones. */
+    RENEWALS_MAX = 50,
     EXPIRE_INTERVAL_MS = 1000
 };
 
 struct entry {
     bool certain;     /* the entry matches the replicas */
     bool put;         /* written by this node, so a listing page may be older */
-    bool was_certain; /* it was certain before the pending put */
+    bool was_certain; /* the entry matched the replicas before the pending put */
     bool absent;      /* the name was absent before the pending put */
     bool was_leased;  /* the lease was granted before the pending put */
     bool concurrent;  /* several puts have overlapped */
@@ -45,14 +49,14 @@ struct entry {
     uint8_t kind;
     struct op_id op;
     struct toystore_attributes attributes;
-    struct blob *extra;  /* of version `op`; NULL if that has none */
+    struct blob *extra;  /* `extra` field of the cached version; NULL if it has none */
     struct blob *record; /* the encoded record of version `op`, or NULL */
     struct list link;    /* in names->with_record, if there is a record */
 };
 
 struct directory {
     struct list link; /* in names->order, the oldest first */
-    struct slice key; /* owned */
+    struct slice key; /* the directory's key; owned by this struct */
     struct key_cache_request ask;
     struct op_id asker;
     uint64_t listing;
@@ -74,13 +78,13 @@ struct term_stats {
 struct counter {
     uint64_t since_us, backoff_until_us;
     struct term_stats now, before;
-    bool is_large; /* it has more than one page of entries */
+    bool is_large; /* true if the directory has more than one page of entries */
 };
 
 struct dir_cache {
     struct map directories; /* key -> struct directory */
     struct list order;
-    size_t entries;    /* over all directories */
+    size_t entries;    /* cached entries of all directories */
     uint64_t listings; /* the last listing id */
     /* The entries that have a record, the oldest first. */
     struct list with_record;

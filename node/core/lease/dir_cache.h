@@ -1,6 +1,6 @@
 /* dir_cache: the directory cache. The replicas have listed the entries under a lease, and recall it
- * before any entry changes (PROTOCOL 10). A tree walk therefore needs one request per directory,
- * and a create needs no get to learn that the name is free. */
+ * before any entry changes (protocol/leases.md#directory-leases). A tree walk therefore needs one
+ * request per directory, and a create needs no get to learn that the name is free. */
 #ifndef TOYSTORE_CORE_LEASE_DIR_CACHE_H
 #define TOYSTORE_CORE_LEASE_DIR_CACHE_H
 
@@ -16,13 +16,13 @@ bool dir_cache_is_absent(const struct core *core, struct slice key);
 /* Returns true if the key's entry is cached, with its kind, op, attributes and extra in *ret. The
  * kind is TOYSTORE_TOMBSTONE for a deleted entry. The extra is valid until the cache changes. */
 bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret);
-/* Returns the encoded record of that entry, with its value, if this node has put it and still has
- * it. Otherwise returns NULL. The blob is borrowed. */
+/* Returns the key's encoded record, with its value, if this node has put it and the directory cache
+ * still has it. Otherwise returns NULL. The blob is borrowed. */
 struct blob *dir_cache_record(const struct core *core, struct slice key);
 
 /* Whether this node has a valid lease on the key's directory. */
 bool dir_cache_has_lease(const struct core *core, struct slice key);
-/* Returns the request that obtained that lease; NULL if there is no valid lease. */
+/* Returns the request that obtained the lease on the key's directory; NULL if no lease is valid. */
 struct key_cache_request;
 const struct key_cache_request *dir_cache_lease(const struct core *core, struct slice key);
 
@@ -32,7 +32,8 @@ const struct key_cache_request *dir_cache_lease(const struct core *core, struct 
 struct listing *dir_cache_list(const struct core *core, struct slice directory, uint64_t after,
                                size_t max, size_t *ret_count);
 
-/* Counts a lookup of the key. `known` is true for a cache hit. */
+/* Counts a lookup of the key in its directory's prefetch statistics. `known`: it was a cache
+ * hit. */
 void dir_cache_count_lookup(struct core *core, struct slice key, bool known);
 /* Returns how many entries to prefetch from the key's directory, starting after cookie *ret_after,
  * or 0 if the directory has too few lookups to justify a listing. The cookie DIR_CACHE_RENEWAL
@@ -46,20 +47,20 @@ uint64_t dir_cache_page_begin(struct core *core, struct slice directory, uint64_
 /* Returns the op id to send with the lease request. The replicas need not recall the lease for
  * later ops of this session. */
 struct op_id dir_cache_requester(const struct core *core, uint64_t listing, struct slice directory);
-/* Drops the listing because a replica refused the lease. */
+/* Drops the directory's cached listing because a replica refused the lease. */
 void dir_cache_lease_refused(struct core *core, uint64_t listing, struct slice directory);
 /* Notes that a replica has omitted tombstones, so that the listing proves no name absent. */
 void dir_cache_note_omission(struct core *core, uint64_t listing, struct slice directory);
-/* Caches an entry that a replica returned. `certain` is true if a quorum of the key's replicas
- * did. */
+/* Caches a directory entry that a replica returned. `certain` is true if a quorum of the key's
+ * replicas returned it. */
 void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice directory,
                          const struct listing *entry, bool certain);
 /* Records that all entries from the start of the page to cookie `upto` have been cached. `grants`
  * identifies the leases that came with the page; 0 if they cannot be identified. */
 void dir_cache_page_end(struct core *core, uint64_t listing, struct slice directory, uint64_t upto,
                         uint64_t grants);
-/* Ends a renewal that was requested at `asked_us`. Starts a new term from that time if `grants`
- * shows that the leases of all pages have lasted. */
+/* Ends the renewal of a directory lease that was requested at `asked_us`. Starts a new lease term
+ * from that time if `grants` shows that the leases of all cached pages were never interrupted. */
 void dir_cache_renewal_end(struct core *core, uint64_t listing, struct slice directory,
                            uint64_t asked_us, uint64_t grants);
 

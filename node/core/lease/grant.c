@@ -1,5 +1,5 @@
-/* grant: the leases that this replica has granted (PROTOCOL 10). They are kept only in memory, so
- * after a restart the replica changes nothing for one lease term. */
+/* grant: the leases that this replica has granted (protocol/leases.md#rules). They are kept only in
+ * memory, so after a restart the replica changes nothing for one lease term. */
 #include "core/lease/grant.h"
 
 #include "base/map.h"
@@ -12,8 +12,8 @@
 #include <stdlib.h>
 
 enum {
-    GRANTS_MAX = 1 << 18, /* over all keys; further leases are refused */
-    HOLDERS_MAX = 64,     /* per key */
+    GRANTS_MAX = 1 << 18, /* leases on all keys together; further ones are refused */
+    HOLDERS_MAX = 64,     /* lease holders per key */
     EXPIRE_INTERVAL_MS = 1000,
     RECALL_MS = 1000 /* timeout of a recall to a watcher */
 };
@@ -22,13 +22,16 @@ enum {
 struct grant {
     struct list link;        /* in grants->by_age, earliest expiry first */
     struct list holder_link; /* in leased->holders */
-    struct leased *leased;   /* the key */
+    struct leased *leased;   /* the leased key, with its holders */
     node_id node;
     struct session session;
-    uint64_t asker; /* the session's newest op at its last request; NO_WRITER: several sessions */
+    /* Sequence number of the holder's newest op at its last request; NO_WRITER if several sessions
+     * have requested the lease. */
+    uint64_t asker;
     uint64_t until_us;
-    uint64_t serial; /* see grant_serial(); a time, so that a restart does not repeat it */
-    bool watches;    /* a watcher caches nothing, so no change waits for its reply */
+    /* Identifies an uninterrupted lease; a timestamp, so a restart does not repeat it. */
+    uint64_t serial;
+    bool watches; /* a watcher caches nothing, so no change waits for its reply */
 };
 #define NO_WRITER UINT64_MAX
 
@@ -36,7 +39,7 @@ struct leased {
     struct list holders;
     size_t count;
     unsigned changing; /* pending changes of entries in this directory */
-    struct slice key;  /* owned */
+    struct slice key;  /* the leased key; owned by this struct */
 };
 
 struct grants {
@@ -44,9 +47,9 @@ struct grants {
     struct list by_age;
     size_t count;
     uint64_t until_us;        /* expiry of the last lease granted */
-    uint64_t barred_until_us; /* see grants_barred_until() */
+    uint64_t barred_until_us; /* no key may change before this time; see grants_barred_until() */
     uint64_t linger_until_us; /* expiry of the leases granted before the newest layout was known */
-    uint32_t layout;          /* the number of that layout */
+    uint32_t layout;          /* number of the newest known layout */
     bool known;               /* META_GRANTS is on disk, so a restart waits for one term */
     bool storing_marker;
     struct timer expire;

@@ -1,5 +1,5 @@
 /* grant: the replica's side of leases. A lease lets a member answer gets of a key from its cache,
- * and is recalled before the key changes (PROTOCOL 10). */
+ * and is recalled before the key changes (protocol/leases.md#key-leases). */
 #ifndef TOYSTORE_CORE_GRANT_H
 #define TOYSTORE_CORE_GRANT_H
 
@@ -8,7 +8,8 @@
 /* The duration of a lease from its grant, by the replica's clock. */
 enum { LEASE_TERM_MS = 2000 };
 
-#define META_GRANTS "grants" /* exists once any lease was granted to another member */
+/* Metadata key that exists once any lease was granted to another member. */
+#define META_GRANTS "grants"
 
 /* Buffer for the key of a directory lease, which covers all names in the directory, absent ones
  * included. It is the directory's key plus a slash; no valid key ends in a slash. */
@@ -57,8 +58,8 @@ void grant_handle_return(struct core *core, const struct rpc_request *request);
 uint64_t grants_barred_until(const struct core *core);
 bool grants_barred(const struct core *core);
 
-/* Bars changes until all granted leases have expired. Called when a member is permanently removed,
- * because quorums are then smaller than those that granted the leases. */
+/* Blocks changes of keys until all granted leases have expired. Call it when a member is
+ * permanently removed, because quorums are then smaller than those that granted the leases. */
 void grants_on_member_removed(struct core *core);
 /* grants_view_changed() records, on each new layout, when the leases granted so far expire.
  * grants_linger() returns whether a lease may still be valid that was granted before this node

@@ -1,4 +1,5 @@
-/* key_cache: the cache of records that this node has read under leases (PROTOCOL 10).
+/* key_cache: the cache of records that this node has read under leases
+ * (protocol/leases.md#key-leases).
  *
  * Every event that may end a lease increments a counter in the key's hash slot. A get whose slot
  * has changed since it was sent caches nothing. A recall that overtakes the reply is therefore not
@@ -25,11 +26,11 @@
 enum {
     SLOTS = 4096,
     BYTES_MAX = 32 << 20,
-    /* Counted from the request by this node's clock. That clock may be 5% slow, and the replica's
-     * 5% fast. */
+    /* How long a cached record is valid, counted from the request by this node's clock. That clock
+     * may be 5% slow, and the replica's 5% fast. */
     CACHE_TERM_MS = LEASE_TERM_MS * 9 / 10,
-    RENEW_AFTER_MS = CACHE_TERM_MS * 2 / 3, /* age at which a lease is renewed, */
-    RENEW_HITS_MIN = 4,                     /* if it has had this many hits */
+    RENEW_AFTER_MS = CACHE_TERM_MS * 2 / 3, /* age at which the lease of a busy key is renewed */
+    RENEW_HITS_MIN = 4,                     /* cache hits that a lease needs to be renewed */
     EXPIRE_INTERVAL_MS = 1000,
     RETURN_MS = 100 /* timeout of ReturnLeases; a replica that misses it waits for the expiry */
 };
@@ -37,7 +38,7 @@ enum {
 struct cached {
     struct list link; /* in memory->by_age */
     struct key_cache_request ask;
-    struct slice key; /* owned */
+    struct slice key; /* the record's key; owned by this struct */
     struct slice record;
     struct blob *frame;
     unsigned hits;
@@ -52,16 +53,16 @@ struct key_cache {
     struct map cached; /* key -> struct cached */
     struct list by_age;
     size_t bytes;
-    struct list puts;    /* struct key_cache_put */
+    struct list puts;    /* pending puts, as struct key_cache_put */
     uint64_t unsure;     /* no op after this sequence has an unknown outcome */
-    struct list watches; /* struct key_cache_watch */
+    struct list watches; /* waiters for changes, as struct key_cache_watch */
     uint64_t hits, recalls;
-    bool reports;      /* see lease_report_enable() */
-    struct fifo ended; /* the hashes for lease_report_take() */
+    bool reports;      /* true if ended leases are queued; see lease_report_enable() */
+    struct fifo ended; /* hashes of keys whose lease has ended, for lease_report_take() */
     struct slot slots[SLOTS];
     struct timer expire;
-    struct timer returning; /* see key_cache_return_leases() */
-    size_t returns_pending; /* that timer, and the requests that it has sent */
+    struct timer returning; /* sends the ReturnLeases requests of key_cache_return_leases() */
+    size_t returns_pending; /* unanswered ReturnLeases requests, plus 1 while `returning` is set */
 };
 
 struct key_cache *key_cache_new(void)

@@ -1,5 +1,6 @@
 /* key_cache: the requesting node's cache of records. A cached record can answer gets because every
- * replica that returned it recalls its lease before the key changes (PROTOCOL 10). */
+ * replica that returned it recalls its lease before the key changes
+ * (protocol/leases.md#key-leases). */
 #ifndef TOYSTORE_CORE_LEASE_KEY_CACHE_H
 #define TOYSTORE_CORE_LEASE_KEY_CACHE_H
 
@@ -12,17 +13,18 @@ void key_cache_free(struct key_cache *memory);
 /* The state of a lease request, captured when its get is sent. */
 struct key_cache_request {
     uint64_t asked_us;
-    uint32_t changes; /* the counter of the key's slot at that time */
-    bool watches;     /* only wants notifications; the record answers no gets */
+    uint32_t changes; /* invalidation count of the key's hash slot when the get was sent */
+    /* True if the get only subscribes to changes; the record then serves no gets. */
+    bool watches;
 };
 
-/* Whether a get may watch a key now. All members must support watches. */
+/* Whether a get may subscribe to changes of a key now, which all members must support. */
 bool key_cache_may_watch(const struct core *core);
 /* Whether a get of the key may request leases now. Lock records are not leased, because each of
  * their puts would wait for the recalls. */
 bool key_cache_may_lease(const struct core *core, struct slice key);
 void key_cache_request(struct core *core, struct slice key, struct key_cache_request *ret_ask);
-/* Whether nothing that would invalidate the key has happened since the request. */
+/* Returns true if nothing has invalidated the key since its lease was requested with `ask`. */
 bool key_cache_unchanged(const struct core *core, struct slice key,
                          const struct key_cache_request *ask);
 /* Whether the lease has not expired and this node may use its cache. Does not check for recalls. */
@@ -35,8 +37,8 @@ void key_cache_insert(struct core *core, struct slice key, const struct key_cach
 /* Whether the key's record is cached under a valid lease: on the key, or, for a file that this node
  * has put, on its directory. */
 bool key_cache_contains(const struct core *core, struct slice key);
-/* Like key_cache_contains(), and also returns the record, which is borrowed until the next event.
- */
+/* Returns true if the key's record is cached under a valid lease, and stores it in *ret_record,
+ * which is borrowed until the next event. */
 bool key_cache_get(const struct core *core, struct slice key, struct slice *ret_record);
 /* Returns the time until which this node is notified of a change of the key, or 0 if it is not. */
 uint64_t key_cache_valid_until(const struct core *core, struct slice key);
@@ -49,7 +51,7 @@ struct key_cache_watch {
     const void *slot;
 };
 void key_cache_watch(struct core *core, struct slice key, struct key_cache_watch *watch);
-void key_cache_unwatch(struct key_cache_watch *watch); /* harmless if not watching */
+void key_cache_unwatch(struct key_cache_watch *watch); /* does nothing if it is not active */
 /* Counts a cache hit. Returns true if the key is in frequent use and its lease expires soon. The
  * caller should then renew the lease, so that no later get has to wait. */
 bool key_cache_count_hit(struct core *core, struct slice key);
@@ -58,14 +60,14 @@ bool key_cache_count_hit(struct core *core, struct slice key);
 struct key_cache_put {
     struct list link;
     struct slice key;
-    uint64_t after;   /* every op id that the put gets has a higher sequence */
-    uint64_t listing; /* the id of its directory's cached listing when it began (dir_cache.h) */
-    bool touches;     /* it only advances timestamps */
-    bool held;        /* the previous record was cached under a lease on the key */
-    /* That record, or else the one from dir_cache_record(). Empty if the key was absent, or if
-     * neither was cached. */
+    uint64_t after;   /* every op id that the put gets has a sequence number above this one */
+    uint64_t listing; /* id of the directory's cached listing when the put began (dir_cache.h) */
+    bool touches;     /* true if the put only advances timestamps */
+    bool held;        /* true if the previous record was cached under a lease on the key */
+    /* The key's record before the put, from the key cache or else from dir_cache_record(). Empty if
+     * the key was absent, or if neither cache had the record. */
     struct slice stood;
-    struct blob *frame; /* contains `stood` */
+    struct blob *frame; /* buffer that holds the previous record, `stood` */
     struct key_cache_request ask;
 };
 void key_cache_put_begin(struct core *core, struct key_cache_put *put, struct slice key,
@@ -84,21 +86,22 @@ void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure,
                        struct blob *record);
 /* Returns the list of pending puts. */
 struct list *key_cache_puts(const struct core *core);
-/* Returns a sequence such that each later op of this session is pending or has a known outcome. */
+/* Returns a sequence number after which each op of this session is pending or has a known
+ * outcome. */
 uint64_t key_cache_resolved_after(const struct core *core);
 /* Whether an op of this session after `sequence` may have ended with an unknown outcome. */
 bool key_cache_unsure_after(const struct core *core, uint64_t sequence);
 /* Whether the lease requested by `ask` is so old that a busy key should renew it. */
 bool key_cache_renewal_due(const struct core *core, const struct key_cache_request *ask);
 
-/* Starts telling the replicas that this session's leases need no recall, so that no change waits
+/* Starts notifying the replicas that this session's leases need no recall, so that no change waits
  * for them after this process has exited. core_ask_always() must be on, and must stay on. */
 void key_cache_return_leases(struct core *core);
-/* Whether a replica has yet to answer that request, or to time out. */
+/* Whether key_cache_return_leases() still waits for a replica's reply or timeout. */
 bool key_cache_is_returning(const struct core *core);
 
 struct metrics_report;
-void key_cache_report(const struct core *core, struct metrics_report *metrics); /* for "metrics" */
+void key_cache_report(const struct core *core, struct metrics_report *metrics);
 void key_cache_handle_recall(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -1,6 +1,6 @@
-/* lease_report: lets a second cache rely on this node's leases (PROTOCOL 10). The mount uses it for
- * the kernel's cache of entries and attributes. Keys are identified by their hash64(), so a
- * collision can only end a lease early. key_cache.c implements it. */
+/* lease_report: lets a second cache rely on this node's leases (protocol/leases.md#guarantee). The
+ * mount uses it for the kernel's cache of entries and attributes. Keys are identified by their
+ * hash64(), so a collision can only end a lease early. key_cache.c implements it. */
 #ifndef TOYSTORE_CORE_LEASE_LEASE_REPORT_H
 #define TOYSTORE_CORE_LEASE_LEASE_REPORT_H
 
@@ -10,12 +10,14 @@
 
 struct core;
 
-/* A lease that covers an entry or a file record. It ends early when either hash is reported. */
+/* A lease that covers a directory entry or a file record. It ends early when lease_report_take()
+ * returns either of its hashes. */
 struct entry_lease {
-    struct toystore_op version; /* of the entry */
-    uint64_t until_us;          /* its regular end, by the clock of the core's events */
-    uint64_t key_hash;          /* of the entry's key */
-    uint64_t leased_hash;       /* of what the replicas recall: that key, or its parent's listing */
+    struct toystore_op version; /* op id of the leased version of the entry */
+    uint64_t until_us;          /* expiry of the lease, by the clock of the core's events */
+    uint64_t key_hash;          /* hash64() of the entry's key */
+    /* hash64() of the leased key: the entry's own, or that of its parent's listing. */
+    uint64_t leased_hash;
 };
 
 /* Returns true and fills *ret if `key` exists and has no intent record, and this node has
@@ -27,7 +29,8 @@ bool lease_report_find(const struct core *core, struct slice key, struct entry_l
  * step's actions, one of which may acknowledge the recall. */
 void lease_report_enable(struct core *core);
 
-/* Removes one collected key and stores its hash in *ret. Returns false if there is none. */
+/* Dequeues one key whose lease has ended early, and stores its hash in *ret. Returns false if there
+ * is none. */
 bool lease_report_take(struct core *core, uint64_t *ret);
 
 #endif

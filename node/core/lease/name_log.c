@@ -11,8 +11,8 @@
 enum {
     LOGS_MAX = 1024,
     LOG_SIZE_MAX = 512 << 10,
-    LOGS_SIZE_MAX = 16 << 20, /* of all logs together */
-    LOG_TERM_US = 120000000   /* after the last request for it */
+    LOGS_SIZE_MAX = 16 << 20, /* bytes of all logs together */
+    LOG_TERM_US = 120000000   /* a log expires this long after its last read */
 };
 
 struct name_log {

@@ -1,4 +1,5 @@
-/* name_log: a replica's log of the names that have changed in a directory (PROTOCOL 13).
+/* name_log: a replica's log of the names that have changed in a directory
+ * (protocol/change-notification.md#logs-of-changed-names).
  *
  * A log exists only while some member reads it, and only in memory. A log that expires, outgrows
  * its limit or is lost in a restart is replaced by one with another serial, which shows its readers

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 enum {
-    SUBSCRIPTIONS_MAX = 1 << 18, /* over all directories */
+    SUBSCRIPTIONS_MAX = 1 << 18, /* subscriptions to all directories together */
     SUBSCRIPTION_TERM_MS = 60000,
     EXPIRE_INTERVAL_MS = 5000,
     CHANGED_SIZE_MAX = 256 << 10 /* bytes per subscriber and loop iteration; the rest is dropped */
@@ -31,7 +31,7 @@ struct subscription {
 
 struct directory {
     struct list follows;
-    struct slice key; /* stored after the struct */
+    struct slice key; /* the directory's key; its bytes follow the struct */
 };
 
 /* A subscribing member and its unsent changes. */
@@ -39,7 +39,7 @@ struct subscriber {
     struct list link; /* in follows->to_notify while it has unsent changes */
     node_id node;
     struct session session;
-    size_t count; /* its subscriptions */
+    size_t count; /* number of this subscriber's subscriptions */
     bool missed;  /* a notification may have been lost */
     struct wire_list changes;
     struct buf items;

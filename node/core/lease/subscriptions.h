@@ -1,6 +1,6 @@
 /* subscriptions: change notification. A mount that watches a directory is notified of other
- * sessions' changes in it shortly after they happen (PROTOCOL 13). A lost notification is not
- * resent. */
+ * sessions' changes in it shortly after they happen
+ * (protocol/change-notification.md#subscriptions). A lost notification is not resent. */
 #ifndef TOYSTORE_CORE_LEASE_SUBSCRIPTIONS_H
 #define TOYSTORE_CORE_LEASE_SUBSCRIPTIONS_H
 

@@ -11,25 +11,26 @@ enum { ANCESTRY_STARTS_MAX = 16, WRITTEN_MAX = 16 };
 /* The process starts of a node that have led to its run `start`. */
 struct ancestry {
     uint64_t start;
-    uint64_t forgotten; /* the highest `syncs` of the starts that are not listed */
+    uint64_t forgotten; /* highest sync counter of the runs that are not in `earlier` */
     struct node_progress earlier[ANCESTRY_STARTS_MAX];
     uint32_t count;
-    struct node_progress reported; /* the latest state in which it was found to have forked */
+    /* The node's progress counters when its fork was last reported. */
+    struct node_progress reported;
 };
 
 /* A run of this node in which it has stored user data. */
 struct written {
-    struct node_progress progress; /* at the first such write */
-    uint64_t since_us;             /* the earliest time of a put */
+    struct node_progress progress; /* progress counters at the run's first write of user data */
+    uint64_t since_us;             /* time of the run's earliest put */
 };
 
 struct forks {
     struct map ancestries;               /* node_id -> struct ancestry */
-    struct written written[WRITTEN_MAX]; /* oldest first */
+    struct written written[WRITTEN_MAX]; /* runs that stored user data, oldest first */
     size_t written_count;
     uint64_t served_since_us;
     bool has_unsaved_ancestries;
-    bool has_forked; /* this process has found that of its own node */
+    bool has_forked; /* true if this process has detected a fork of its own node */
 };
 
 struct forks *forks_new(void)

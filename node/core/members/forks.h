@@ -1,5 +1,5 @@
-/* forks: finds out that a storage node has served from a data directory that was set back, so that
- * two histories of its partitions exist (PROTOCOL 7, "Forks").
+/* forks: detects that a storage node has served from a data directory that was rolled back, so that
+ * two histories of its partitions exist (protocol/forks.md#finding-a-fork).
  *
  * Each member keeps, for every storage node, the list of starts that led to the state which it
  * remembers, and each Hello and its reply carry those lists. The hook `forked` runs if
@@ -15,8 +15,9 @@
 #include "core/state/state.h"
 #include "wire/messages.h"
 
-#define META_ANCESTRIES "ancestries" /* the starts of the other storage nodes */
-#define META_WRITTEN    "written"    /* this node's last starts in which it has stored user data */
+/* Metadata key: the process starts of the other storage nodes. */
+#define META_ANCESTRIES "ancestries"
+#define META_WRITTEN    "written" /* metadata key: this node's last runs that stored user data */
 
 struct forks *forks_new(void);
 void forks_free(struct forks *forks);
@@ -42,7 +43,8 @@ struct wire_list forks_describe(const struct core *core, node_id receiver, struc
 /* The fields of a Hello or its reply that reveal forks. An older member sends no `ancestries`. */
 struct fork_greeting {
     node_id from;
-    struct node_progress remembered; /* of this node */
+    /* The progress counters of this node that the sender remembers. */
+    struct node_progress remembered;
     struct wire_list ancestries;
 };
 

@@ -1,4 +1,4 @@
-/* gone: members that were removed for good (PROTOCOL 7 Gone).
+/* gone: members that were removed for good (protocol/fault-tolerance.md#permanent-removal).
  *
  * Enters from move_change.c (asked for), swim and rpc (others tell), boot; leaves to the hooks
  * `gone`. */

@@ -1,5 +1,5 @@
-/* identity: which member this data directory is (PROTOCOL 7, Copies of a directory): "identity" of
- * TOYSTORE_META.
+/* identity: which member this data directory is (protocol/rollbacks.md#detecting-a-rollback):
+ * "identity" of TOYSTORE_META.
  *
  * Its format number is the lowest protocol version that this node lets in: what has been stored
  * since then may be more than an older toystore understands, and that one reads no newer format.

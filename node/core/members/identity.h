@@ -27,8 +27,9 @@ void identity_add_start(struct core *core, uint64_t nonce);
 void identity_inherit(struct core *core, node_id id, uint64_t incarnation);
 /* Again, after the incarnation or the cluster changed. */
 void identity_save(struct core *core);
-/* Stops the node with -ESTALE, because a process at `other` has its identity (PROTOCOL 7). Either
- * directory may have the only copy of a write, so nothing is changed, and an administrator decides. */
+/* Stops the node with -ESTALE, because a process at `other` has its identity
+ * (protocol/rollbacks.md#detecting-a-rollback). Either directory may have the only copy of a write,
+ * so nothing is changed, and an administrator decides. */
 void identity_stop_duplicate(struct core *core, const struct address *other);
 
 #endif

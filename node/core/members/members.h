@@ -33,9 +33,9 @@ uint64_t members_far_us(const struct core *core, node_id id);
 /* A request to this member went unanswered: it is probed next. */
 void members_doubt(struct core *core, node_id id);
 
-/* Members that will never come back (PROTOCOL 7 Gone): a set that only grows, fsynced. Each is told
- * to the hook `gone`. False: the set is full, or too much is being noted. `resume` when it is
- * durable. */
+/* Members that will never come back (protocol/fault-tolerance.md#permanent-removal): a set that
+ * only grows, fsynced. Each is told to the hook `gone`. False: the set is full, or too much is
+ * being noted. `resume` when it is durable. */
 #define META_GONE "layout-gone" /* sorts before the layouts */
 bool gone_is(const struct core *core, node_id id);
 size_t gone_count(const struct core *core);

@@ -14,14 +14,17 @@
 
 enum {
     STARTS_MAX = 128,
-    SYNC_UNIT_US = 10000,   /* `syncs` advances more slowly than a clock of this unit */
-    IDLE_ADVANCE_MS = 3000, /* between two advances without a write */
-    WRITE_GAP_MS = 250,     /* at least, between two advances that writes cause */
-    SHORT_GAP_MS = 20,      /* the same for advances that share an fsync, and for peers' counters */
-    SYNC_SHARE = 10,        /* a slow disk spends at most this fraction of its time on the others */
-    ASK_GAP_MS = 1000,      /* at least, between two Hellos about one member's counters */
-    CLOCK_GAP_MS = 30000,   /* after which the machine's memory may have been restored */
-    PROCESS_SHIFT = 32      /* the starts of one process share the bits from here up */
+    SYNC_UNIT_US = 10000,   /* the `syncs` counter grows more slowly than a clock of this unit */
+    IDLE_ADVANCE_MS = 3000, /* interval at which the counters advance without writes */
+    WRITE_GAP_MS = 250,     /* minimum interval between counter advances that writes cause */
+    /* Minimum interval between advances that share a write's fsync, and between saves of peers'
+     * counters. */
+    SHORT_GAP_MS = 20,
+    SYNC_SHARE = 10,   /* fsyncs only for the counters take at most 1/10 of the time */
+    ASK_GAP_MS = 1000, /* minimum interval between Hellos about one member's counters */
+    /* After a clock jump this long, the machine's memory may have been restored. */
+    CLOCK_GAP_MS = 30000,
+    PROCESS_SHIFT = 32 /* the start ids of one process are equal from this bit up */
 };
 
 /* The kind of write that the progress counters have yet to reflect. */
@@ -31,18 +34,19 @@ enum due { DUE_NOTHING, DUE_WRITE, DUE_SYNC };
 struct shared_sync {
     enum { SHARED_IDLE, SHARED_COMMITTING, SHARED_COMMITTED } state;
     struct node_progress counters;
-    struct resume resume; /* of that commit */
+    struct resume resume; /* callback of the data commit whose fsync the counters share */
     uint64_t allowed_us;
 };
 
 struct progress_state {
-    struct node_progress stored;             /* the highest counters that a commit was given */
-    struct node_progress announced;          /* the highest of commits that have succeeded */
-    struct node_progress starts[STARTS_MAX]; /* oldest first */
+    struct node_progress stored;             /* highest counters submitted in a commit */
+    struct node_progress announced;          /* highest counters whose commit has succeeded */
+    struct node_progress starts[STARTS_MAX]; /* final counters of earlier runs, oldest first */
     size_t start_count;
-    uint64_t forgotten_syncs;  /* the highest of the starts that no longer fit */
-    struct node_progress lost; /* the highest that a peer has shown this directory to lack */
-    enum { PEERS_SILENT, PEERS_CONFIRM, PEERS_KNOW_MORE } peers; /* in this process */
+    uint64_t forgotten_syncs;  /* highest sync counter of the runs dropped from `starts` */
+    struct node_progress lost; /* highest counters that a peer has shown to be lost in a rollback */
+    /* Whether peers have confirmed the counters, or shown a rollback, in this process. */
+    enum { PEERS_SILENT, PEERS_CONFIRM, PEERS_KNOW_MORE } peers;
 
     /* A start that begins in a running process is announced once `first_syncs` is durable. */
     uint64_t first_syncs;
@@ -51,7 +55,9 @@ struct progress_state {
     enum due due;
     struct timer commit, save, idle;
     uint64_t committed_us, saved_us;
-    uint64_t sync_began_us, sync_allowed_us; /* the latter is UINT64_MAX during an fsync */
+    /* When the last fsync of the counters began, and when the next may begin (UINT64_MAX during
+     * one). */
+    uint64_t sync_began_us, sync_allowed_us;
     struct shared_sync shared;
 };
 

@@ -1,5 +1,5 @@
-/* progress: lets a node learn from its peers that its data directory was set back (PROTOCOL 7,
- * "Restored and cloned data directories").
+/* progress: lets a node learn from its peers that its data directory was rolled back
+ * (protocol/rollbacks.md#progress-counters).
  *
  * A storage node stores two counters, which advance with its writes and every few seconds. Its
  * datagrams carry them, every member remembers the highest, and each Hello reports them back. If a
@@ -10,8 +10,8 @@
 
 #include "core/state/state.h"
 
-#define META_PROGRESS "progress" /* the counters of this node and of its peers */
-#define META_STARTS   "starts"   /* the counters with which each earlier start has ended */
+#define META_PROGRESS "progress" /* metadata key: the write counters of this node and its peers */
+#define META_STARTS   "starts"   /* metadata key: the final write counters of each earlier run */
 
 struct progress_state *progress_new(void);
 void progress_free(struct progress_state *state);

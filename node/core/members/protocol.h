@@ -10,7 +10,8 @@
 void protocol_init(struct core *core);
 /* Sets the versions that were loaded from the data directory. */
 void protocol_restore(struct core *core, uint32_t lets_in, uint32_t agreed);
-/* Whether all members support the feature. */
+/* Whether the cluster's active protocol version has the feature `what`, so all members support
+ * it. */
 static inline bool protocol_allows(const struct core *core, enum protocol_allows what)
 {
     return core->protocol.agreed >= (uint32_t)what;

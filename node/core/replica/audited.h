@@ -1,4 +1,5 @@
-/* audited: up to which snapshot time this replica has audited each partition (PROTOCOL 12).
+/* audited: up to which snapshot time this replica has audited each partition
+ * (protocol/snapshot-sealing.md#audit).
  *
  * A replica that has audited up to T has every put that was chosen before it fenced T, and no put
  * stamped up to T that was not chosen. Its promise is then the evidence that decides a late put. */
@@ -15,7 +16,8 @@ struct audited *audited_new(void);
 void audited_free(struct audited *audited);
 void audited_restore(struct core *core, struct slice value);
 
-/* Returns what this replica's promises say about the partition; all zero before protocol 6. */
+/* Returns the partition's audit progress, as this replica's promises report it; all zero before
+ * protocol version 6. */
 struct audit_progress audited_progress(struct core *core, uint32_t partition);
 /* Returns true while this node is a learner: the partition is moving to it, and it has not caught
  * up. The replicas of the older layout audit the partition instead. */
@@ -23,10 +25,11 @@ bool audited_is_learner(struct core *core, uint32_t partition);
 /* Returns true if this node is a replica of the oldest live layout, but has not caught up since it
  * became one. Comparing it with another replica is as much work as that catch-up. */
 bool audited_is_copying(struct core *core, uint32_t partition);
-/* Notes that the partition is audited, or skipped, up to `at_us`. audited_save() stores that. */
+/* These record that the partition's snapshot audit is done, or skipped, up to the snapshot time
+ * `at_us`. audited_save() stores that. */
 void audited_raise(struct core *core, uint32_t partition, uint64_t at_us);
 void audited_skip(struct core *core, uint32_t partition, uint64_t at_us);
-/* Commits what has changed. `resume` is called also if nothing has. */
+/* Commits the changed audit times of the partitions. Calls `resume` even if none has changed. */
 void audited_save(struct core *core, struct resume resume);
 /* Withdraws the audit of a partition whose records are about to be deleted or replaced. */
 void audited_forget(struct core *core, uint32_t partition);

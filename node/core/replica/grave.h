@@ -1,7 +1,8 @@
-/* grave: an index of what collection must look at (PROTOCOL 8): keys whose record is nothing but a
- * tombstone, promises without a record, and records with sloppy puts that their register covers.
- * One pair "grave/PARTITION KEY" of TOYSTORE_META each, written with the record that it is about,
- * so that nothing else has to be read to find them; and how many there are, in memory. */
+/* grave: an index of what collection must look at (protocol/tombstones.md#the-tombstone-index):
+ * keys whose record is nothing but a tombstone, promises without a record, and records with sloppy
+ * puts that their register covers. One pair "grave/PARTITION KEY" of TOYSTORE_META each, written
+ * with the record that it is about, so that nothing else has to be read to find them; and how many
+ * there are, in memory. */
 #ifndef TOYSTORE_CORE_GRAVE_H
 #define TOYSTORE_CORE_GRAVE_H
 

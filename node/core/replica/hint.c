@@ -1,7 +1,7 @@
 /* hint: entries (owner, key) in TOYSTORE_HINTS, committed with the write that the owner has missed
- * (PROTOCOL 6, Dynamo 4.6). What they stand for is read when they are delivered, so that one entry
- * a key is enough, however often it was written meanwhile.
- * Enters from the replica and the coordinator (hint_add); what is kept here hint_round.c sends. */
+ * (protocol/sloppy-quorum.md#hints, Dynamo 4.6). What they stand for is read when they are
+ * delivered, so that one entry a key is enough, however often it was written meanwhile. Enters from
+ * the replica and the coordinator (hint_add); what is kept here hint_round.c sends. */
 #include "core/replica/hint.h"
 #include "base/byte_order.h"
 #include "core/replica/hint_priv.h"

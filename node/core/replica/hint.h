@@ -1,4 +1,5 @@
-/* hint: what an unreachable owner has missed, durably, until it has it (PROTOCOL 6, Dynamo 4.6). */
+/* hint: what an unreachable owner has missed, durably, until it has it
+ * (protocol/sloppy-quorum.md#hints, Dynamo 4.6). */
 #ifndef TOYSTORE_CORE_HINT_H
 #define TOYSTORE_CORE_HINT_H
 

@@ -18,7 +18,9 @@ enum {
     PREFIX_SIZE = sizeof PREFIX - 1,
     HEAD_SIZE = PREFIX_SIZE + 16,
     ROUNDING_MS = 10000,
-    OLD_MS = 60000, /* the rounding, the time that a put takes, and the longest delay of a sync */
+    /* Age at which an entry's write is synced: covers the rounding of its time, the duration of a
+     * put, and the longest delay of a sync. */
+    OLD_MS = 60000,
     DROP_PAGE = 1024
 };
 

@@ -1,6 +1,7 @@
-/* listing_index: a replica's index of the names in each directory (PROTOCOL 5, "Listings").
- * rules/listing_rows.h has its rows. listing_write.c writes them with the record, listing_read.c
- * reads a page, and listing_build.c completes the index for the records of earlier releases. */
+/* listing_index: a replica's index of the names in each directory
+ * (protocol/listings.md#the-listing-index). rules/listing_rows.h has its rows. listing_write.c
+ * writes them with the record, listing_read.c reads a page, and listing_build.c completes the index
+ * for the records of earlier releases. */
 #ifndef TOYSTORE_CORE_LISTING_INDEX_H
 #define TOYSTORE_CORE_LISTING_INDEX_H
 
@@ -10,31 +11,35 @@
 /* The order and contents of a directory listing. These values are sent in requests. */
 enum listing_view {
     LISTING_WITH_DELETED,     /* in cookie order, with all tombstones */
-    LISTING_MAY_OMIT_DELETED, /* the same, but without tombstones if the page would have many */
-    LISTING_BY_POSITION       /* in the order of positions, without tombstones */
+    LISTING_MAY_OMIT_DELETED, /* in cookie order; omits tombstones if the page would have many */
+    LISTING_BY_POSITION       /* sorted by position (rules/listing_rows.h), without tombstones */
 };
 
 struct listing_query {
     enum listing_view view;
     struct slice directory;
-    /* The page begins behind this cookie and name or, without a name, at the cookie. In
+    /* The page begins after this readdir cookie and `name` or, without a name, at the cookie. In
      * LISTING_BY_POSITION, it begins at the position `name`. */
     uint64_t cookie;
     struct slice name;
-    struct slice prefix; /* LISTING_BY_POSITION: of all positions in the page */
+    struct slice prefix; /* LISTING_BY_POSITION lists only the positions with this prefix */
     size_t limit;
-    bool may_stop; /* the page may end early, after many removed rows */
+    bool may_stop; /* true if the page may end early, after skipping many removed rows */
 };
 
 struct listing_page {
     enum toystore_status
-        status; /* OK, IO, BUSY, or NO_METHOD while the sorted range is incomplete */
+        status; /* OK, IO, BUSY, or NO_METHOD while the index's sorted range is incomplete */
     const struct listing *entries;
     size_t count;
-    bool has_more; /* behind `stop`, or else behind the last entry, which then exists */
-    const struct listing *stop; /* the cookie and name up to which a page that has ended early is
-                                   complete; else NULL */
-    bool omits_deleted;         /* a name that the page lacks may have a tombstone here */
+    /* True if more entries may follow `stop`, or without it, the page's last entry, which then
+     * exists. */
+    bool has_more;
+    /* If the page has ended early, the cookie and name up to which it is complete; otherwise
+     * NULL. */
+    const struct listing *stop;
+    /* True if tombstones were left out, so an unlisted name may have one. */
+    bool omits_deleted;
 };
 
 typedef void listing_page_fn(struct core *core, uint64_t handle, const struct listing_page *page);
@@ -55,12 +60,14 @@ bool listing_is_built(const struct core *core);
 
 struct listing_index {
     struct pool reads;
-    struct blob *next; /* the first key that the build has yet to index; NULL: the first of all */
+    /* Next key for the background build to index; NULL: start at the first key. */
+    struct blob *next;
     struct blob *page_next;
-    uint64_t generation;           /* counts the restarts of the build */
-    unsigned open;                 /* unfinished parts of the current page */
-    int error;                     /* of that page */
-    bool is_announced, is_stalled; /* as the log has said */
+    uint64_t generation; /* counts the restarts of the build */
+    unsigned open;       /* unfinished operations of the build's current page of keys */
+    int error;           /* negative errno of the build's current page, or 0 */
+    /* Whether the log has reported that the build runs, and that it is failing. */
+    bool is_announced, is_stalled;
     struct pace_step step;
     struct timer timer;
 };

@@ -17,13 +17,13 @@ enum { SPARE_TOMBSTONES = 64 };
 
 struct listing_read {
     pool_handle handle;
-    struct listing_query query; /* its slices are in the arena */
+    struct listing_query query; /* the request; its slices are copied to `arena` */
     struct arena arena;
-    struct buf entries; /* struct listing; their names are in the arena */
-    bool is_ordered;    /* `entries` are those of one scan */
+    struct buf entries; /* entries found, as struct listing; their names are in `arena` */
+    bool is_ordered;    /* true if `entries` come from one scan, and so need no sorting */
     bool has_more;
-    struct listing last; /* with `has_more`: nothing is known of the names behind it */
-    bool has_stopped;    /* `last` may be no entry */
+    struct listing last; /* with `has_more`: the position up to which the page is complete */
+    bool has_stopped;    /* true if a scan stopped early, so `last` may not be a real entry */
     bool omits_deleted;
     listing_page_fn *done;
     uint64_t done_handle;

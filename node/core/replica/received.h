@@ -1,5 +1,5 @@
 /* received: makes durable what this replica receives from other replicas: hints, repairs and
- * fetched bodies (PROTOCOL 7, "Fault tolerance"). No writer asks for an fsync of such data,
+ * fetched bodies (protocol/fault-tolerance.md#surveys). No writer asks for an fsync of such data,
  * although it may be the second copy of a file that was fsynced long ago. */
 #ifndef TOYSTORE_CORE_REPLICA_RECEIVED_H
 #define TOYSTORE_CORE_REPLICA_RECEIVED_H
@@ -8,7 +8,8 @@
 
 /* Tracks which data from other replicas is durable. A *mark* is a sequence number of that data. */
 struct received {
-    uint64_t latest, durable; /* marks */
+    /* Sequence numbers of the newest received data, and of the newest durable data. */
+    uint64_t latest, durable;
     struct timer timer;
     bool is_flushing;
 };

@@ -1,3 +1,4 @@
+/* recount: rebuilds the in-memory counts of an index by a background scan; see recount.h. */
 #include "core/replica/recount.h"
 
 #include "core/replica/replica_priv.h"

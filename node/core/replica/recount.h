@@ -1,5 +1,5 @@
-/* recount: reads an index in the background to rebuild what memory keeps about it, while the node
- * goes on writing that index (PROTOCOL 6, "Starting").
+/* recount: reads an index in the background to rebuild its in-memory counts, while the node goes on
+ * writing that index (protocol/anti-entropy.md#starting).
  *
  * Each row is counted once, as it stands when the recount passes it. From then on the owner of the
  * index follows the row's changes itself. A scan may or may not see the writes that overlap with
@@ -20,15 +20,16 @@ struct recount_index {
     /* Called after each page, and must call recount_read() or recount_end(). If it is NULL, the
      * recount reads to the end of its range. */
     void (*on_page)(struct core *core);
-    /* Returns true if the recount only verifies counts that are in use. May be NULL. */
+    /* Optional. Returns true if the scan only verifies counts that are already in use. */
     bool (*only_verifies)(const struct core *core);
 };
 
 /* A background scan that rebuilds the in-memory counts of an index. Zeroed, it is not running. */
 struct recount {
     const struct recount_index *index;
-    struct blob *next, *end; /* the rows that are left; both are NULL after the last page */
-    struct map notes;        /* by row */
+    struct blob *next, *end; /* range of rows left to scan; both NULL after the last page */
+    /* Row -> its value from a concurrent write, which overrides the scan. */
+    struct map notes;
     recount_done_fn *on_first_page;
     struct pace_step step;
     struct timer pause;
@@ -45,7 +46,7 @@ void recount_seek(struct recount *recount, struct slice from, struct slice end);
 /* Schedules the next batch of rows of a background index scan. A read error stops the node, unless
  * the recount only verifies: it then repeats the read after a pause. */
 void recount_read(struct core *core, struct recount *recount, enum pace_priority priority);
-/* Begins a recount of all rows whose names start with `prefix`, and reads its first page. */
+/* Starts a background scan that counts all rows with `prefix`, and reads its first page. */
 void recount_prefix(struct core *core, const struct recount_index *index, const char *prefix,
                     recount_done_fn *on_first_page);
 /* Ends the index scan and frees its memory. May also be called while the core is being freed. */

@@ -1,7 +1,8 @@
-/* replica: one operation at a time per key: load, work, commit, done (PROTOCOL 3). Without the
- * queue two puts of one key would both read the old record and both write. Who wants it durable
- * waits for the sync beside the queue: a slow disk delays nobody else. Enters from
- * replica_request.c and local callers; leaves to the disk (core/state/disk.c). */
+/* replica: one operation at a time per key: load, work, commit, done
+ * (protocol/replica-operations.md#operations). Without the queue two puts of one key would both
+ * read the old record and both write. Who wants it durable waits for the sync beside the queue: a
+ * slow disk delays nobody else. Enters from replica_request.c and local callers; leaves to the disk
+ * (core/state/disk.c). */
 #include "core/lease/name_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/replica/retained_priv.h"

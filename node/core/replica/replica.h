@@ -1,5 +1,5 @@
-/* replica: what a member does with a key it keeps (PROTOCOL 3): one operation at a time per key,
- * load, compare, commit, answer. */
+/* replica: what a member does with a key it keeps (protocol/replica-operations.md#operations): one
+ * operation at a time per key, load, compare, commit, answer. */
 #ifndef TOYSTORE_CORE_REPLICA_H
 #define TOYSTORE_CORE_REPLICA_H
 
@@ -70,7 +70,7 @@ replica_work_fn replica_no_change; /* does nothing, so the operation only reads 
 void replica_run(struct core *core, struct slice key, replica_work_fn *work, replica_work_fn *done,
                  uint64_t handle, uint64_t index);
 /* What the record shows is going to change, on behalf of `writer` (sequence 0: of nobody that is
- * known): first those are told who may answer it from memory (PROTOCOL 10). */
+ * known): first those are told who may answer it from memory (protocol/leases.md#key-leases). */
 void replica_change(struct core *core, struct slice key, const struct op_id *writer,
                     replica_work_fn *work, replica_work_fn *done, uint64_t handle, uint64_t index);
 
@@ -95,13 +95,15 @@ void replica_run_immutable(struct core *core, struct slice key,
                            const struct replica_incoming *incoming, replica_work_fn *work,
                            replica_work_fn *done, uint64_t handle, uint64_t index);
 
-/* PROTOCOL 3 store(): merges `incoming` into work->record as the promise allows.
- * OK: taken or already there (work->write says which); REFUSED: settle the key. */
+/* The operation store() of protocol/replica-operations.md#store: merges `incoming` into
+ * work->record as the promise allows. OK: taken or already there (work->write says which); REFUSED:
+ * settle the key. */
 enum toystore_status replica_store(struct replica_work *work, const struct ballot *promised,
                                    const struct record *incoming, bool settled, bool from_owner);
 
 /* Returns true if this replica must not accept `incoming`, because a snapshot would change
- * (PROTOCOL 12). `known_fence_us` is the fence that its coordinator knew. */
+ * (protocol/snapshot-sealing.md#late-puts). `known_fence_us` is the fence that its coordinator
+ * knew. */
 bool replica_refuses_late(struct core *core, const struct replica_work *work,
                           const struct record *incoming, uint64_t known_fence_us);
 

@@ -1,10 +1,12 @@
-/* replica_body: keeps a chunk's body in step with its head during an operation (PROTOCOL 8).
+/* replica_body: keeps a chunk's body in step with its head during an operation
+ * (protocol/chunks.md#heads-and-bodies).
  *
  * Before the work function runs, records with a large value are split, so that it sees only heads.
  * The body store is asked whether it has the body, and a body that is at hand and needed is staged.
  * The commit then attaches that body, lists the body as missing, or frees it, as the resulting
  * record requires. If a body cannot be staged, its head is not written either. A witness keeps
- * only the head of a file chunk, and its body store never gets the key (PROTOCOL 25). */
+ * only the head of a file chunk, and its body store never gets the key
+ * (protocol/witnesses.md#roles). */
 #include "core/members/protocol.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/retained.h"

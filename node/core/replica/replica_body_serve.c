@@ -1,7 +1,7 @@
-/* replica_body_serve: the requests that concern bodies (PROTOCOL 8). Get and Part of a head read
- * the body after the key's queue has been left, so a slow disk delays no other operation. Body
- * serves a replica that fills in its copy. Keeps tells a former replica that it may drop its own.
- */
+/* replica_body_serve: the requests that concern bodies (protocol/chunks.md#heads-and-bodies). Get
+ * and Part of a head read the body after the key's queue has been left, so a slow disk delays no
+ * other operation. Body serves a replica that fills in its copy. Keeps tells a former replica that
+ * it may drop its own. */
 #include "base/bulk.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"

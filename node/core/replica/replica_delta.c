@@ -1,4 +1,4 @@
-/* replica_delta: serves a Delta (PROTOCOL 4, "Deltas").
+/* replica_delta: serves a Delta (protocol/exclusive-put.md#deltas).
  *
  * The base is read in its key's queue, and the rebuilt request is then dispatched as if it had just
  * arrived, with all the usual checks. Its handler replies. Only the checksum of the result decides

@@ -1,6 +1,7 @@
 /* replica_durable: serves Durable, which asks for each of many keys whether this node has it as
- * durably as after an fsync (PROTOCOL 12, "Durability"). The bodies are fsynced one by one, and the
- * records by one commit at the end. A body that is missing is fetched before others. */
+ * durably as after an fsync (protocol/snapshot-durability.md#the-barrier). The bodies are fsynced
+ * one by one, and the records by one commit at the end. A body that is missing is fetched before
+ * others. */
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"

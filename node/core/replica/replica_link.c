@@ -1,7 +1,7 @@
 /* replica_link: Link adds a chunk that shares the body of another chunk of the same partition
- * (PROTOCOL 8). The new head is the source's, under its own name and time, and names the chunk that
- * first had the body as its origin. The request succeeds only if the body is here after the head
- * has been committed, because the source may be deleted meanwhile. */
+ * (protocol/chunks.md#clones). The new head is the source's, under its own name and time, and names
+ * the chunk that first had the body as its origin. The request succeeds only if the body is here
+ * after the head has been committed, because the source may be deleted meanwhile. */
 #include "core/replica/replica_priv.h"
 #include "core/replica/retained.h"
 #include "core/view/view.h"

@@ -131,7 +131,8 @@ int replica_body_collect(struct core *core, struct replica_op *op);
 
 /* replica_from_index.c: what the index says of a damaged key. False: it goes on at once. */
 bool replica_ask_index(struct core *core, struct replica_op *op);
-/* With one owner a damaged record has no other copy: a put takes its place (PROTOCOL 7). */
+/* With one owner a damaged record has no other copy: a put takes its place
+ * (protocol/recovery.md#corrupt-keys). */
 bool replica_sole_owner(const struct core *core, struct slice key);
 
 /* replica_commit.c: the writes that belong to what work has decided. */
@@ -144,7 +145,8 @@ void replica_tree_undo(struct core *core, const struct replica_op *op);
 /* journal.c: adds an entry to the batch of the operation, if its write needs one. */
 void journal_note(struct core *core, struct replica_op *op);
 
-/* replica_rules.c: PROTOCOL 3, on one key's entry. `promised` in: the partition's. */
+/* replica_rules.c: protocol/replica-operations.md#operations, on one key's entry. `promised` in:
+ * the partition's. */
 struct ballot replica_promised(const struct replica_work *work, const struct ballot *partition);
 enum toystore_status replica_prepare(struct replica_work *work, const struct ballot *partition,
                                      const struct ballot *ballot);
@@ -157,7 +159,8 @@ void replica_settled(struct replica_work *work, const struct ballot *ballot);
 void replica_set_immutable(struct replica_work *work, struct slice bytes,
                            const struct record *record);
 
-/* What others show was collected, and nothing is here: it is not taken any more (PROTOCOL 8). */
+/* What others show was collected, and nothing is here: it is not taken any more
+ * (protocol/tombstones.md#covered-sloppy-puts). */
 static inline bool replica_gone(struct core *core, uint32_t partition,
                                 const struct replica_work *work, const struct record *incoming)
 {

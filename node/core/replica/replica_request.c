@@ -1,7 +1,7 @@
-/* Requests of members about one key: GET LEASE WATCH PREPARE PUT SETTLED HINT_PUT (PROTOCOL 3 and 6).
- * Enters from core.c; leaves to the key's queue (replica.c), and from its commit to the
- * reply, and to who had asked for the put (core/ask). TRANSFER and SYNC are next door
- * (replica_transfer.c). */
+/* Requests of members about one key: GET LEASE WATCH PREPARE PUT SETTLED HINT_PUT
+ * (protocol/replica-operations.md#operations, protocol/sloppy-quorum.md#sloppy-puts). Enters from
+ * core.c; leaves to the key's queue (replica.c), and from its commit to the reply, and to who had
+ * asked for the put (core/ask). TRANSFER and SYNC are next door (replica_transfer.c). */
 #include "core/lease/grant.h"
 #include "core/members/protocol.h"
 #include "core/replica/full_replica.h"
@@ -254,7 +254,8 @@ static enum toystore_status work_settled(struct core *core, struct replica_reque
     return TOYSTORE_OK;
 }
 
-/* PROTOCOL 6: a sloppy put, at an owner or at a fallback that keeps a hint for one. */
+/* protocol/sloppy-quorum.md#sloppy-puts: a sloppy put, at an owner or at a fallback that keeps a
+ * hint for one. */
 static enum toystore_status work_hint_put(struct core *core, struct replica_request *request,
                                           struct replica_work *work)
 {
@@ -350,9 +351,9 @@ static bool leases(const struct replica_request *request)
 }
 
 /* If this replica had the register when it caught up in a later era, encodes the record into `out`
- * with a final stamp, because the catch-up saw that register at a majority (PROTOCOL 12). A
- * coordinator without a copy cannot know that while other replicas are silent, and would leave a
- * gap in the snapshots. */
+ * with a final stamp, because the catch-up saw that register at a majority
+ * (protocol/snapshot-sealing.md#late-puts). A coordinator without a copy cannot know that while
+ * other replicas are silent, and would leave a gap in the snapshots. */
 static void mark_outlived_stamp_final(struct core *core, uint32_t partition, struct slice stored,
                                struct buf *out)
 {

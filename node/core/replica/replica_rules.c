@@ -1,5 +1,6 @@
-/* PROTOCOL 3: what prepare, accept, store and settled do to a key's entry. Pure: an entry and a
- * record in, the same changed out; who asks and who hears of it is replica_request.c's. */
+/* protocol/replica-operations.md#operations: what prepare, accept, store and settled do to a key's
+ * entry. Pure: an entry and a record in, the same changed out; who asks and who hears of it is
+ * replica_request.c's. */
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/version.h"

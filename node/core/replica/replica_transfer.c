@@ -1,5 +1,6 @@
 /* TRANSFER: store() of many records of one partition, for hints, repair and moves; SYNC: what was
- * acknowledged before is made durable (PROTOCOL 3 and 5). */
+ * acknowledged before is made durable (protocol/replica-operations.md#store,
+ * protocol/exclusive-put.md#durable-puts). */
 #include "base/bulk.h"
 #include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"

@@ -1,6 +1,6 @@
 /* replica_wait: delays a visible change of a record until every lease holder has confirmed the
- * recall, or its lease has expired (PROTOCOL 10). Meanwhile gets of the key return the current
- * record, without a lease. The operation then continues in replica_work(). */
+ * recall, or its lease has expired (protocol/leases.md#key-leases). Meanwhile gets of the key
+ * return the current record, without a lease. The operation then continues in replica_work(). */
 #include "core/lease/grant.h"
 #include "core/replica/replica_priv.h"
 

@@ -1,4 +1,5 @@
-/* retained: writes and counts the notes of retained.h. */
+/* retained: writes and counts the index rows ("notes") of the data that is kept only for snapshots;
+ * see retained.h. */
 #include "core/replica/retained_priv.h"
 #include "base/byte_order.h"
 #include "rules/chunk.h"
@@ -214,13 +215,13 @@ void retained_restore(struct core *core, struct slice meta_key, struct slice val
 struct retained_note retained_version_note(const struct core *core, const struct replica_work *work,
                                            size_t index)
 {
-    const struct past *past = &work->record.reg.past[index];
+    const struct past *old_version = &work->record.reg.past[index];
     struct old_version_rules rules = snapshot_rules(core, work->key);
-    struct retained_note note = {.since_us = past->since_us,
-                                 .gap = past->how == PAST_GAP && rules.audited,
-                                 .shown_by = old_version_shown_by(&rules, past),
-                                 .bytes = VERSION_OVERHEAD_BYTES + past->version.value.size +
-                                          past->version.extra.size};
+    struct retained_note note = {.since_us = old_version->since_us,
+                                 .gap = old_version->how == PAST_GAP && rules.audited,
+                                 .shown_by = old_version_shown_by(&rules, old_version),
+                                 .bytes = VERSION_OVERHEAD_BYTES + old_version->version.value.size +
+                                          old_version->version.extra.size};
     if (!old_version_is_needed(&rules, &work->record.reg, index, &note.span))
         note.span = (struct snapshot_span){0};
     return note;

@@ -1,6 +1,6 @@
-/* retained: the index of what this replica keeps only for snapshots (PROTOCOL 12): deleted chunks
- * and pages, and the old versions in registers. It counts their bytes, and frees them when the last
- * snapshot that shows them is gone.
+/* retained: the index of what this replica keeps only for snapshots
+ * (protocol/snapshot-expiry.md#freeing): deleted chunks and pages, and the old versions in
+ * registers. It counts their bytes, and frees them when the last snapshot that shows them is gone.
  *
  * Each item has a note in TOYSTORE_META, filed under the newest snapshot that shows it. When that
  * snapshot goes, its notes are visited: each is filed under an older snapshot, or its item is
@@ -13,14 +13,15 @@
 #include "core/state/pace.h"
 #include "rules/retention.h"
 
-#define META_RETAINED    "retained/"
-#define META_RETAINED_V4 "late/" /* notes of an earlier release, converted by the first sweep */
+#define META_RETAINED "retained/"
+/* Row prefix of an earlier release; the first sweep converts such rows. */
+#define META_RETAINED_V4 "late/"
 
 struct retained;
 struct retained *retained_new(void);
 void retained_free(struct retained *retained);
-/* Adds a note read from disk at startup to the counters in memory. The note may have either prefix,
- * META_RETAINED or META_RETAINED_V4. */
+/* Adds an index row ("note") of data kept for snapshots to the counters in memory, at startup. The
+ * row may have either prefix, META_RETAINED or META_RETAINED_V4. */
 void retained_restore(struct core *core, struct slice meta_key, struct slice value);
 
 /* Merges work->incoming into the record of an immutable key. A tombstone replaces a chunk unless a
@@ -31,24 +32,26 @@ enum toystore_status retained_immutable(struct core *core, struct replica_work *
 /* Returns true if the stored record is a chunk that a snapshot shows before the deletion in
  * work->incoming. Changes nothing. */
 bool retained_keeps_chunk(const struct core *core, struct replica_work *work);
-/* Frees the chunk if it is marked as deleted and no snapshot shows it. Its note does that too, but
- * a repair of the database may have lost the note. */
+/* Frees the chunk if it is marked as deleted and no snapshot shows it. The sweep does that too, but
+ * a repair of the database may have lost the index row that leads the sweep to the chunk. */
 void retained_review(struct core *core, struct replica_work *work);
 
-enum chunk_life { CHUNK_UNKNOWN, CHUNK_LIVE, CHUNK_DELETED /* kept for snapshots or not */ };
-/* Returns what the record of an immutable key says; CHUNK_UNKNOWN if it is empty or malformed. */
+enum chunk_life { CHUNK_UNKNOWN, CHUNK_LIVE, CHUNK_DELETED /* whether or not snapshots keep it */ };
+/* Returns whether `record` is a live or a deleted chunk; CHUNK_UNKNOWN if empty or malformed. */
 enum chunk_life retained_chunk_life(struct replica_work *work, struct slice record);
-/* Takes back this replica's deletion of a chunk, in favour of work->incoming, which is the live
- * chunk or empty. Returns OK, or INVALID like retained_immutable(). */
+/* Undoes this replica's deletion of a chunk, in favour of work->incoming, which is the live chunk
+ * or empty. Returns OK, or INVALID like retained_immutable(). */
 enum toystore_status retained_undelete(struct replica_work *work);
 
 /* ---- counting ---- */
 
-/* See core/summary.h. */
+/* These save the counts of data kept for snapshots at a clean stop, load them at the next start, or
+ * rebuild them by a scan; see core/summary.h. */
 void retained_save(const struct core *core, struct buf *out);
 void retained_load(struct core *core, struct slice section);
 void retained_recount(struct core *core, recount_done_fn *on_first_page);
-/* Returns false during a recount, when the figures below are too low and no sweep runs. */
+/* Returns false while the counts of data kept for snapshots are being rebuilt. They are too low
+ * then, and no sweep runs. */
 bool retained_is_counted(const struct core *core);
 
 size_t retained_chunk_count(const struct core *core);
@@ -57,7 +60,8 @@ uint64_t retained_bytes(const struct core *core);
  * Freeing them may give back less space; see retained_survey(). */
 uint64_t retained_bytes_for(const struct core *core, const struct retention *plan);
 
-/* Whether a register of this replica has a gap in any snapshot, or in the one at `at_us`. */
+/* Whether a key of this replica has a gap (an old version that could not be kept) in any snapshot,
+ * or in the one at `at_us`. */
 bool retained_has_gaps(const struct core *core);
 bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete);
 
@@ -65,24 +69,24 @@ bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete);
 
 enum retained_survey_end {
     SURVEY_FAILED,  /* the result must not be used */
-    SURVEY_STOPPED, /* it lacks the items of the newer snapshots */
+    SURVEY_STOPPED, /* ended early: the result lacks the items of the newer snapshots */
     SURVEY_COMPLETE
 };
 struct retained_query {
     unsigned metadata_pools; /* a bit for each enum space_pool that holds the records */
-    struct retention kept;   /* the items that these snapshots show are left out */
+    struct retention kept;   /* snapshots that stay; the data that they show is not measured */
     /* Called after every RETAINED_ROUND_NOTES notes. Returns false if the result so far is enough,
      * and otherwise sets the priority of the next round. The first round is not paced. */
     bool (*wants_more)(struct core *core, enum pace_priority *ret_priority);
-    /* `took_us` does not include the wait for a sweep. */
+    /* Called when the measurement ends. `took_us` excludes the time spent waiting for a sweep. */
     void (*done)(struct core *core, enum retained_survey_end end, uint64_t took_us);
 };
 enum { RETAINED_ROUND_NOTES = 1024 };
-/* Measures the space that the retained items really take, those of the oldest snapshot first, and
- * calls `done` later. Only one survey may be under way. */
+/* Starts a survey, which measures the real disk space of the data kept only for snapshots, from the
+ * oldest snapshot on, and calls request->done later. Only one survey may run at a time. */
 void retained_survey(struct core *core, const struct retained_query *request);
-/* Like retained_bytes_for(), by the latest survey so far, in one pool or with SPACE_POOLS on all
- * disks. */
+/* Returns the disk space of the deleted chunks and old versions that `plan` shows, as the latest
+ * survey has measured it so far: in one `pool`, or with SPACE_POOLS, on all disks. */
 uint64_t retained_surveyed_bytes(const struct core *core, const struct retention *plan,
                                  enum space_pool pool);
 
@@ -98,9 +102,10 @@ void retained_sweep_continue(struct core *core);
  * core->retention needs. Does nothing if a sweep or the first round of a survey is running, or the
  * retention plan is unknown. `priority` also applies to a sweep that is running. */
 void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priority priority);
-/* Makes the next sweep visit every note, as is needed after `history --forget`. */
+/* Makes the next sweep check every item kept for snapshots, as is needed after `history
+ * --forget`. */
 void retained_sweep_all(struct core *core);
-/* Returns true if no sweep is running and none has anything to do. */
+/* Returns true if no sweep of expired snapshot data is running or has anything to do. */
 bool retained_is_swept(const struct core *core);
 
 #endif

@@ -1,5 +1,6 @@
 /* retained_chunk: decides what becomes of an immutable key when a record for it arrives: the chunk,
- * a tombstone, or the chunk marked as deleted and kept for snapshots (PROTOCOL 8 and 12). */
+ * a tombstone, or the chunk marked as deleted and kept for snapshots
+ * (protocol/chunks.md#immutable-keys, protocol/snapshots.md#immutable-keys). */
 #include "core/members/protocol.h"
 #include "core/replica/retained_priv.h"
 #include "core/view/view.h"

@@ -29,7 +29,8 @@ struct survey_bucket {
 struct shared_body {
     struct body_usage usage;
     uint32_t keys_seen;
-    struct retained_bucket_key key; /* covers the spans of all keys that were seen */
+    /* Range of snapshots that covers all sharing keys seen so far. */
+    struct retained_bucket_key key;
 };
 
 static void scan(struct core *core);

@@ -1,4 +1,5 @@
-/* token_range: the levels of a hash tree below its buckets (PROTOCOL 6, "Comparing trees").
+/* token_range: the levels of a hash tree below its buckets
+ * (protocol/anti-entropy.md#comparing-trees).
  *
  * They are not stored. A range of tokens is cut into RANGE_PARTS equal parts, whose digests both
  * replicas compute from one scan of TOYSTORE_TOKENS. */
@@ -10,15 +11,15 @@
 enum {
     RANGE_PARTS = 32,
     RANGE_DIGEST_SIZE = 8,
-    RANGE_ROWS_MAX = 8192, /* of one scan for digests */
-    RANGE_LIST_KEYS = 16   /* listing so many keys is cheaper than another level */
+    RANGE_ROWS_MAX = 8192, /* most rows that one scan for digests reads */
+    RANGE_LIST_KEYS = 16   /* listing this many keys is cheaper than splitting the range again */
 };
 
 /* A range of tokens (key hashes). A token's *position* is the 64 bits that decide its partition. */
 struct token_range {
     uint32_t partition, bucket;
-    uint64_t first, last; /* positions */
-    bool is_split;        /* it is compared by the digests of its parts, and not key by key */
+    uint64_t first, last; /* positions of the first and last token of the range */
+    bool is_split;        /* true if compared by the digests of its subranges, not key by key */
 };
 
 struct token_range range_of_bucket(const struct core *core, uint32_t partition, uint32_t bucket);
@@ -27,7 +28,7 @@ void range_scan(struct core *core, const struct token_range *range, const struct
                 size_t limit, struct resume resume);
 
 struct range_digests {
-    unsigned count; /* of the first parts, which the scan has covered */
+    unsigned count; /* number of leading subranges that the scan has covered */
     uint8_t of_part[RANGE_PARTS][RANGE_DIGEST_SIZE];
     uint32_t keys[RANGE_PARTS];
 };
@@ -36,7 +37,7 @@ struct range_digests {
 void range_digest(const struct token_range *range, const struct core_event *scan,
                   struct range_digests *ret);
 
-/* The ranges that a comparison has yet to look at. */
+/* The token ranges that a Merkle tree comparison has yet to compare. */
 struct range_stack {
     struct token_range *ranges;
     size_t count, capacity;

@@ -1,5 +1,5 @@
 /* tree_rebuild: rebuilds hash trees from TOYSTORE_TOKENS in the background: those that a start did
- * not find in its summary, or all of them to verify them (PROTOCOL 6, "Starting").
+ * not find in its summary, or all of them to verify them (protocol/anti-entropy.md#starting).
  *
  * One recount reads a run of neighbouring partitions. Whenever it has finished a partition, it goes
  * on with the most urgent one. */

@@ -1,7 +1,8 @@
 /* TREE, COMPARE, SUBTREE and FETCH at the giver: what others read to compare with this node's copy
- * of a partition, and to take from it. The view is noted before anything is given (PROTOCOL 7
- * hold); a mute giver says so, to those that take together with what it has, to others instead of
- * it. Enters from dispatch.c; leaves to the disk or the keys' queues, and to the reply. */
+ * of a partition, and to take from it. The view is noted before anything is given
+ * (protocol/rebalancing.md#catching-up); a mute giver says so, to those that take together with
+ * what it has, to others instead of it. Enters from dispatch.c; leaves to the disk or the keys'
+ * queues, and to the reply. */
 #include "core/lease/grant.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/token_range.h"
@@ -73,7 +74,7 @@ static enum toystore_status tree_standing(struct core *core, uint32_t partition,
 }
 
 /* Who holds counts for the end of the older layout, and with it for that of the leases that were
- * granted under it: they must be over (PROTOCOL 10). */
+ * granted under it: they must be over (protocol/leases.md#rules). */
 static bool gives_too_early(const struct core *core, uint32_t purpose)
 {
     return purpose == TREE_TAKE && grants_linger(core);

@@ -1,4 +1,4 @@
-/* tree_state: the hash trees in memory, as tree.c, tree_rebuild.c and tree_summary.c share them. */
+/* tree_state: the in-memory Merkle trees of the partitions, and the state of their rebuild. */
 #ifndef TOYSTORE_CORE_TREE_STATE_H
 #define TOYSTORE_CORE_TREE_STATE_H
 
@@ -12,28 +12,32 @@ struct tree {
 /* The state of a partition's Merkle tree. The higher it is, the sooner the tree is rebuilt. */
 enum tree_state {
     TREE_CURRENT,
-    TREE_UNVERIFIED, /* it is in use, and is rebuilt only to compare the two */
-    TREE_UNKNOWN,    /* this state and the later ones: it has only the changes since the start */
-    TREE_FOREIGN,    /* of a partition of other nodes, and therefore probably empty */
-    TREE_AWAITED     /* a request has been refused for want of it */
+    TREE_UNVERIFIED, /* the tree is in use, and is rebuilt only to verify it */
+    /* In this state and the next two, the tree has only the changes since the start. */
+    TREE_UNKNOWN,
+    TREE_FOREIGN, /* unknown, but probably empty: the partition belongs to other nodes */
+    TREE_AWAITED  /* unknown, and a request was refused because it needs the tree */
 };
 
 struct tree_slot {
     enum tree_state state;
-    struct tree *tree;    /* NULL: nothing in this partition */
-    struct tree *rebuilt; /* the rows that the rebuild has passed, or NULL */
+    struct tree *tree;    /* the partition's Merkle tree; NULL if the partition is empty */
+    struct tree *rebuilt; /* new tree of the rows that a rebuild has scanned so far, or NULL */
 };
 
 struct trees {
     uint32_t partitions;
-    struct tree_slot *slots; /* twice as many: the later half is for coded chunks */
-    struct map marked;       /* tokens of keys that were found damaged */
+    /* 2 * `partitions` slots; the second half is for erasure-coded chunks. */
+    struct tree_slot *slots;
+    struct map marked; /* set of the tokens of keys whose local copy is corrupt */
     struct pool servings;
 
-    uint32_t rebuilding, rebuild_end; /* the partitions that are left of the recount's range */
+    /* The running rebuild has yet to finish the partitions [rebuilding, rebuild_end). */
+    uint32_t rebuilding, rebuild_end;
     uint32_t unknown_count;
-    uint64_t typical_count[2]; /* of a known tree in each half */
-    struct hash128 salt;       /* makes unknown roots differ from all others */
+    /* Key count of a known tree in each half of `slots`, as an estimate for unknown trees. */
+    uint64_t typical_count[2];
+    struct hash128 salt; /* makes the root hash of an unknown tree differ from all others */
 };
 
 /* Replaces a key's digest `before` with `after` in a Merkle tree; either may be NULL. Allocates

@@ -1,4 +1,5 @@
-/* unsettled: the keys for which this replica owes the snapshots a Paxos round (PROTOCOL 12).
+/* unsettled: the keys for which this replica owes the snapshots a Paxos round
+ * (protocol/snapshot-sealing.md#audit, protocol/snapshot-sealing.md#sloppy-puts).
  *
  * Each has a note in TOYSTORE_META, committed with the write that caused it. There are two causes:
  * - The record shows a sloppy put that the register has not admitted.
@@ -15,19 +16,22 @@
 
 struct unsettled_key {
     struct list link;
-    uint32_t partition; /* UINT32_MAX: not computed yet; see unsettled_partition() */
+    /* The key's partition; UINT32_MAX until unsettled_partition() computes it. */
+    uint32_t partition;
     bool sloppy;
-    uint64_t stamp_us; /* of the earliest such accept; 0: none */
-    uint64_t noted_us; /* monotonic */
-    uint64_t accepts;  /* counts such accepts, so that a round can tell if there was another */
+    /* Timestamp of the earliest accepted put that is not known to be chosen; 0: none. */
+    uint64_t stamp_us;
+    uint64_t noted_us; /* when the key was noted as unsettled, by the monotonic clock */
+    /* Counts accepted puts not known to be chosen, so that a Paxos round can detect a new one. */
+    uint64_t accepts;
     size_t key_size;
     uint8_t key[];
 };
 
 struct unsettled {
     struct map keys;
-    struct list order;    /* of struct unsettled_key */
-    uint64_t admitted_us; /* the snapshot clock when a sloppy put was last admitted */
+    struct list order;    /* all unsettled keys, as struct unsettled_key */
+    uint64_t admitted_us; /* snapshot clock when a sloppy put last entered a key's Paxos register */
 };
 
 struct unsettled *unsettled_new(void);
@@ -35,12 +39,13 @@ void unsettled_free(struct unsettled *unsettled);
 void unsettled_restore(struct core *core, struct slice meta_key);
 uint32_t unsettled_partition(const struct core *core, struct unsettled_key *note);
 
-/* Each is called in the work on a key, when work->record is final: after an accept, after the
- * replica has learned that its register is chosen, and after any write. */
+/* These update whether the key still needs a Paxos round for snapshots. Call them when work->record
+ * is final: after an accept, after the replica has learned that its register is chosen, and after
+ * any write. */
 void unsettled_on_accept(struct core *core, struct replica_work *work);
 void unsettled_on_chosen(struct core *core, struct replica_work *work);
 void unsettled_on_write(struct core *core, struct replica_work *work);
-/* Removes the key's note, with the commit of `batch`. */
+/* Stops tracking the key as unsettled, and adds the removal of its stored row to `batch`. */
 void unsettled_remove(struct core *core, struct slice key, struct batch *batch);
 
 #endif

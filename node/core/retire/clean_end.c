@@ -5,7 +5,8 @@
 #include "rules/key.h"
 #include "wire/file_pieces.h"
 
-enum { UNPUBLISHED_MAX = 1 << 16 }; /* with more pieces at a time, the session is swept */
+/* With more unpublished chunks and pages at a time, the session needs a sweep. */
+enum { UNPUBLISHED_MAX = 1 << 16 };
 
 static bool is_own(const struct core *core, const struct op_id *op)
 {

@@ -1,5 +1,5 @@
 /* clean_end: proves that a session has left no chunk or page that is unpublished or unfreed, so
- * that its retirement needs no sweep (PROTOCOL 8, "Clean ends").
+ * that its retirement needs no sweep (protocol/orphaned-chunks.md#clean-ends).
  *
  * The core tracks each piece of its session from the store until a file record refers to it or it
  * is deleted. The file layer reports whether it has freed the versions that it replaced. Any

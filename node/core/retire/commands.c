@@ -13,9 +13,10 @@ enum { COMMAND_FILES_MAX = 4096 };
 
 struct command {
     uint64_t conn;
-    uint64_t stores;        /* chunks and pages so far */
-    size_t storing;         /* those in progress */
-    struct map unpublished; /* FILEID -> the value of `stores` after the file's last one */
+    uint64_t stores; /* chunks and pages that the command has sent so far */
+    size_t storing;  /* stores of chunks and pages that are in progress */
+    /* File id -> the value of `stores` after the file's last chunk or page. */
+    struct map unpublished;
     bool overflowed;
 };
 

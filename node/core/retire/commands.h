@@ -2,21 +2,24 @@
  * command line. Such a session lasts as long as its connection.
  *
  * A retired session is remembered for weeks, so it is retired only if the connection ends while it
- * has unpublished chunks, or if this node ends first (PROTOCOL 8, "Session retirement"). */
+ * has unpublished chunks, or if this node ends first (protocol/sessions.md#commands). */
 #ifndef TOYSTORE_CORE_RETIRE_COMMANDS_H
 #define TOYSTORE_CORE_RETIRE_COMMANDS_H
 
 #include "core/retire/retire.h"
 
-/* A request of a command that is in progress. */
+/* A running request from a program that is not a member, such as the command line. */
 struct command_request {
     struct session session;
     struct op_id file;
-    bool is_store;      /* of a chunk or page */
-    uint64_t publishes; /* the put of a file record follows so many stores; otherwise 0 */
+    bool is_store; /* true if the request stores a chunk or page */
+    /* For the put of a file record, the number of chunks and pages that the session has stored
+     * before it; otherwise 0. */
+    uint64_t publishes;
 };
 
-/* Call this before a client's request starts, and pass the result to commands_on_done(). */
+/* Tracks the chunks that a non-member's request stores or publishes. Call it before the request
+ * starts, and pass the result to commands_on_done(). */
 struct command_request commands_on_request(struct core *core, const struct rpc_request *origin,
                                            const struct toystore_request *request);
 void commands_on_done(struct core *core, const struct command_request *request,

@@ -1,7 +1,7 @@
 /* retire: sessions whose process has ended, or is taken for dead, and in whose name nothing new is
- * begun any more (PROTOCOL 8 Retiring). A session is retired by a put of .toystore/sessions/ID;
- * every storing member notes it, until a retired range of days stands for it (wire/session_day.h).
- */
+ * begun any more (protocol/sessions.md#retiring-a-session). A session is retired by a put of
+ * .toystore/sessions/ID; every storing member notes it, until a retired range of days stands for it
+ * (wire/session_day.h). */
 #ifndef TOYSTORE_CORE_RETIRE_H
 #define TOYSTORE_CORE_RETIRE_H
 
@@ -38,7 +38,7 @@ void retire_record_stored(struct core *core, struct slice key, const struct reco
 
 /* RETIRED. */
 void retire_handle(struct core *core, const struct rpc_request *request);
-/* A giver's digest, as it stood when it gave (PROTOCOL 7 hold). */
+/* A giver's digest, as it stood when it gave (protocol/sessions.md#fencing). */
 void retire_heard(struct core *core, node_id from, const struct hash128 *digest);
 /* Is all noted here that this giver had noted then? */
 bool retire_learned(const struct core *core, node_id from);

@@ -1,7 +1,7 @@
 /* retire_tell: everybody tells everybody which sessions it has noted as retired, until each has
  * acknowledged all of it; so each knows when a retirement is in force: once F owners of every
- * partition in every live layout have noted it (PROTOCOL 8). Who takes a partition does not hold it
- * before it has noted what its givers had (retire_learned).
+ * partition in every live layout have noted it (protocol/sessions.md#fencing). Who takes a
+ * partition does not hold it before it has noted what its givers had (retire_learned).
  *
  * Of members with equal lists a digest is all that travels. An acknowledgement counts with the
  * layout that its sender knew: whoever takes a partition in a newer one takes from F owners of this

@@ -4,7 +4,7 @@
 
 #include "core/rpc/rpc_priv.h"
 
-enum { MEMBERS_CALLS_MAX = 1 << 20 }; /* the callers have their own limits */
+enum { MEMBERS_CALLS_MAX = 1 << 20 }; /* concurrent calls; the callers have their own limits */
 
 struct members_call {
     members_done_fn *done;

@@ -8,7 +8,8 @@
 
 #include <stdio.h>
 
-enum { LISTED_MS = 6 * MISMATCH_BACKOFF_MS }; /* a refused client keeps trying */
+/* How long a refused client stays in reports; it keeps retrying. */
+enum { LISTED_MS = 6 * MISMATCH_BACKOFF_MS };
 
 /* A command is no member, and prints the refusal itself. A storage node stays a member. */
 static bool is_outdated_client(const struct core *core, const struct hello_request *hello)

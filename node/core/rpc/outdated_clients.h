@@ -10,9 +10,10 @@ struct arena;
 struct core;
 struct observed_info;
 
-/* Notes the sender of a Hello, if it is such a client of this cluster. */
+/* Records the sender of a Hello, if it is a client of this cluster that lacks the active protocol
+ * version. */
 void outdated_clients_on_hello(struct core *core, const char *host, struct slice params);
-/* Lists the clients that have been refused within the last 30 s. */
+/* Adds to `observed` the clients that were refused for their protocol version in the last 30 s. */
 void outdated_clients_report(const struct core *core, struct arena *arena,
                              struct observed_info *observed);
 

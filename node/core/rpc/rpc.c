@@ -193,7 +193,8 @@ void rpc_call_delta(struct core *core, node_id to, enum wire_method method, stru
                     struct blob *delta, unsigned timeout_ms, rpc_done_fn *done, uint64_t handle,
                     uint64_t index)
 {
-    /* Who is gone for good may not know it, and would answer: nobody hears it (PROTOCOL 7 Gone). */
+    /* Who is gone for good may not know it, and would answer: nobody hears it
+     * (protocol/fault-tolerance.md#permanent-removal). */
     bool heard = to != core->id && !gone_is(core, to);
     struct peer *peer = heard ? peer_of_id(core, to) : NULL;
     call_peer(core, to, peer, method, params, delta, timeout_ms, done, handle, index);

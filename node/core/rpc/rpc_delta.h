@@ -1,6 +1,6 @@
 /* rpc_delta: packs a request as a Delta against a record that its receiver probably has
- * (PROTOCOL 4, "Deltas"). A wrong guess costs a round trip and nothing else: see rpc_call_delta().
- */
+ * (protocol/exclusive-put.md#deltas). A wrong guess costs a round trip and nothing else: see
+ * rpc_call_delta(). */
 #ifndef TOYSTORE_CORE_RPC_DELTA_H
 #define TOYSTORE_CORE_RPC_DELTA_H
 
@@ -8,8 +8,8 @@
 
 struct delta_base {
     struct slice key;
-    struct slice bytes; /* what the receiver is expected to have under that key */
-    bool of_value;      /* the bytes are the value of the register, not the encoded record */
+    struct slice bytes; /* the bytes that the receiver is expected to have under `key` */
+    bool of_value;      /* true if `bytes` is only the key's value, not its encoded record */
 };
 
 /* Returns true if a value or request of this size can be the base or the result of a Delta now. */

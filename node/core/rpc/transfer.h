@@ -4,7 +4,7 @@
 
 #include "core/rpc/rpc.h"
 
-/* Encodes `head` without its records. The caller must append exactly one item. */
+/* Encodes the Transfer request `head` without its records. The caller must append exactly one. */
 void transfer_pack_head(struct buf *out, struct transfer_request head);
 /* Returns the parameters of a Transfer of one record. */
 struct blob *transfer_pack(struct transfer_request head, const struct transfer_item *item);

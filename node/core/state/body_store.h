@@ -1,4 +1,5 @@
-/* body_store: the core's interface to the disks that hold chunk bodies (PROTOCOL 8).
+/* body_store: the core's interface to the disks that hold chunk bodies
+ * (protocol/chunks.md#heads-and-bodies).
  *
  * A large chunk is stored as a head, which is an ordinary record, and a body, which is the chunk's
  * value. For each key the body store has nothing, a body, or the note that the body is missing.
@@ -9,7 +10,8 @@
  * all of them, under any of these keys, and is freed when the last of them is removed.
  *
  * Requests run off the event loop and may complete in any order. Each sees all commits whose action
- * came before it. A durable commit does not make bodies durable; only `durable` below does. */
+ * came before it. A durable commit does not make bodies durable; only BODY_DURABLE and body_flush()
+ * do. */
 #ifndef TOYSTORE_CORE_BODY_STORE_H
 #define TOYSTORE_CORE_BODY_STORE_H
 
@@ -68,7 +70,8 @@ void body_drain(struct core *core, struct slice path, struct resume resume);
  * else moves them. EVENT_BODY has -EAGAIN if no drain can go on at once. One call at a time. */
 void body_continue_drains(struct core *core, struct resume resume);
 
-/* Sets the batch's one body change. The batch must also have a write. */
+/* Sets the change of a chunk body that commits with the batch. A batch has at most one, and must
+ * also have a write. */
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket);
 
 #endif

@@ -232,7 +232,8 @@ void actions_free(struct actions *actions);
 
 struct core_config {
     bool storing;
-    bool witness;               /* a storage node without the bodies of file chunks (PROTOCOL 25) */
+    /* A storage node without the bodies of file chunks (protocol/witnesses.md#roles). */
+    bool witness;
     struct address rpc, gossip; /* where others find this node */
     char name[NAME_SIZE_MAX + 1], cluster_name[NAME_SIZE_MAX + 1], zone[ZONE_SIZE_MAX + 1];
     char release[NAME_SIZE_MAX + 1]; /* the version of the program, for reports */

@@ -17,8 +17,8 @@ static const char *const kind_words[LOAD_KINDS] = {"node", "mount",   "program",
                                                    "http", "command", "rpc"};
 
 struct source {
-    struct list link;               /* in `named`, the longest idle first */
-    uint8_t key[1 + LOAD_NAME_MAX]; /* the kind, then the name */
+    struct list link;               /* in the list of named sources, the longest idle first */
+    uint8_t key[1 + LOAD_NAME_MAX]; /* one byte of enum load_kind, then the source's name */
     size_t key_size;
     uint64_t serial, active_us;
     uint64_t operations, failures, read_bytes, written_bytes, took_us;

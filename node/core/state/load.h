@@ -1,6 +1,6 @@
 /* load: counters of the operations, bytes and latency of each source of requests in this process,
- * for `toystore top` (PROTOCOL 22). Counting causes no action and sets no timer, so these functions
- * may also be called between steps. */
+ * for `toystore top` (protocol/health.md#load-counters). Counting causes no action and sets no
+ * timer, so these functions may also be called between steps. */
 #ifndef TOYSTORE_CORE_LOAD_H
 #define TOYSTORE_CORE_LOAD_H
 
@@ -11,21 +11,21 @@ struct core;
 struct toystore_result;
 
 enum load_kind {
-    /* A process has one source of each of these kinds. Their name is ignored. */
+    /* A process has one set of counters for each of the next three kinds. The name is ignored. */
     LOAD_NODE,    /* reads and writes that this node serves as a replica */
-    LOAD_MOUNT,   /* requests of the kernel */
+    LOAD_MOUNT,   /* FUSE requests from the kernel */
     LOAD_PROGRAM, /* requests of a program that embeds the node */
-    /* These have a source for each name. */
-    LOAD_S3,      /* the name of an access key */
-    LOAD_HTTP,    /* a client's address, like the next two */
-    LOAD_COMMAND, /* the method Call */
-    LOAD_RPC,     /* the Coordinate methods */
+    /* The remaining kinds have a set of counters for each name. */
+    LOAD_S3,      /* S3 requests, by the name of the access key */
+    LOAD_HTTP,    /* HTTP requests, by client address */
+    LOAD_COMMAND, /* requests of the RPC method Call, by client address */
+    LOAD_RPC,     /* requests of the Coordinate RPC methods, by client address */
     LOAD_KINDS
 };
 
 enum {
-    LOAD_SOURCES_MAX = 1024, /* with names; further ones share the name LOAD_OTHERS */
-    LOAD_IDLE_S = 60         /* then a source with a name is forgotten */
+    LOAD_SOURCES_MAX = 1024, /* named request sources; further ones share the name LOAD_OTHERS */
+    LOAD_IDLE_S = 60         /* a named request source is forgotten after this idle time */
 };
 #define LOAD_OTHERS "(others)"
 
@@ -33,7 +33,7 @@ struct load_sample {
     uint64_t read_bytes, written_bytes;
     /* A long transfer has many samples, and only the last one ends the operation. */
     enum { LOAD_CONTINUES, LOAD_SUCCEEDED, LOAD_FAILED } end;
-    uint64_t took_us; /* unless it continues */
+    uint64_t took_us; /* latency of the operation; ignored with LOAD_CONTINUES */
 };
 
 struct load *load_new(void);
@@ -48,10 +48,10 @@ struct load_sample load_sample_of_result(const struct core *core, uint64_t began
 /* Declares that this process counts its requests where they enter, so that LOAD_PROGRAM would count
  * them twice. `mount_point` is copied, and is NULL unless the process is a mount. */
 void load_set_server(struct core *core, const char *mount_point);
-const char *load_mount_point(const struct core *core); /* as set above */
+const char *load_mount_point(const struct core *core); /* from load_set_server(), or NULL */
 
 struct load_report;
-/* Writes the report "load". */
+/* Fills in the report "load" with the operations, bytes and latency of each request source. */
 void load_report(struct core *core, struct arena *arena, struct load_report *report);
 
 #endif

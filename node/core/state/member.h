@@ -21,7 +21,9 @@ struct member {
     struct address rpc, gossip;
     char name[NAME_SIZE_MAX + 1], zone[ZONE_SIZE_MAX + 1];
     uint32_t weight;
-    uint64_t nonces[2]; /* the data directory's last two starts, newest first (PROTOCOL 7) */
+    /* The data directory's last two starts, newest first
+     * (protocol/rollbacks.md#progress-counters). */
+    uint64_t nonces[2];
     uint8_t cluster[CLUSTER_ID_SIZE]; /* zero: not in one yet */
     uint32_t layout_newest;           /* newest layout it knows */
     bool keeps;                       /* it left, and still has data or hints on its disk */

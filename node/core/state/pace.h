@@ -1,4 +1,4 @@
-/* pace: schedules all background work of a node behind its clients (PROTOCOL 6, "Pacing").
+/* pace: schedules all background work of a node behind its clients (protocol/pacing.md#the-pacer).
  *
  * A job does its work in short steps, and asks here before each. Without clients, a step starts at
  * once. With clients, few steps run at a time, and each is followed by a pause, so that background

@@ -9,7 +9,8 @@
 #include "base/scratch.h"
 #include "core/state/state.h"
 
-/* What a job on a lasting file gets. The calls block, and return 0 or a negative errno. */
+/* A scratch file that survives restarts, with its checkpoint. The calls block, and return 0 or a
+ * negative errno. */
 struct lasting_file {
     struct scratch_file file;
     /* Makes the file durable, and then atomically replaces its checkpoint. After an error, either
@@ -21,13 +22,14 @@ struct lasting_file {
     void (*discard)(struct lasting_file *file);
 };
 
-/* The ids of the lasting files. */
+/* Scratch files that survive restarts have the highest ids, from LASTING_FILE_FIRST on. */
 enum { LASTING_FILES = 3 };
 #define LASTING_FILE_FIRST (UINT64_MAX - LASTING_FILES + 1)
 
 struct scratch_job {
-    /* Uses only memory that the core leaves alone until the job has ended. Its result depends only
-     * on that memory and on the file, so the core stays deterministic. */
+    /* Does the job, on a thread. Uses only memory that the core leaves alone until the job has
+     * ended. Its result depends only on that memory and on the file, so the core stays
+     * deterministic. */
     void (*run)(struct scratch_job *job, struct scratch_file *file);
 };
 

@@ -1,5 +1,5 @@
 /* snapshot_clock: the logical clock that stamps versions, and the fence behind which no put may be
- * stamped any more (PROTOCOL 12).
+ * stamped any more (protocol/snapshots.md#stamps).
  *
  * The clock follows the cluster's wall clock, plus the offset in the history settings, but never
  * goes back: it stays above every stamp that this node has seen, also across restarts. The marks
@@ -13,15 +13,18 @@
 struct old_version_rules;
 
 #define META_SNAPSHOT_CLOCK "snapshot_clock"
-/* Higher marks are malformed. The bound leaves room for adding to them. */
+/* The highest valid clock, fence or generation value. The bound leaves room for adding to them. */
 #define SNAPSHOT_MARK_MAX (1ULL << 61)
 
 struct snapshot_clock {
     struct snapshot_marks marks;
-    struct snapshot_marks stored; /* on the disk; clock_us is a bound somewhat ahead */
-    uint64_t offset_us;           /* from the history settings */
-    uint64_t unaudited_us;        /* the last fence before protocol version 6 */
-    uint64_t written_us; /* monotonic: the last commit of a key that snapshots need; 0: none */
+    /* `marks` as last written to disk; its clock_us is an upper bound, somewhat ahead of the
+     * clock. */
+    struct snapshot_marks stored;
+    uint64_t offset_us;    /* added to the wall clock; from the history settings */
+    uint64_t unaudited_us; /* time of the last snapshot fence before protocol version 6 */
+    /* Monotonic time of the last commit of a key that snapshots need; 0: none. */
+    uint64_t written_us;
 };
 
 /* Returns the current logical time, as derived from the cluster's wall clock. It ignores the
@@ -32,12 +35,13 @@ uint64_t snapshot_clock_latest_us(const struct core *core);
 /* Raises this node's marks (clock, fence and generation of the settings) to at least `marks`. A
  * storage node commits them before any later write. */
 void snapshot_clock_observe(struct core *core, struct snapshot_marks marks);
-/* Raises the clock to the stamps in a record. */
+/* Advances the snapshot clock to at least the timestamps in `record`. */
 void snapshot_clock_observe_record(struct core *core, const struct record *record);
-/* Notes that this replica commits the key now. */
+/* Records that this replica commits the key now: sets `written_us` if snapshots need the key, and
+ * for an immutable key may advance the stored clock. */
 void snapshot_clock_note_write(struct core *core, struct slice key);
-/* Adds a write of this node's marks to `batch`, for a caller that must know when they are
- * durable. */
+/* Adds this node's snapshot clock, fence and settings generation to `batch`, for a caller that must
+ * know when they are durable. */
 void snapshot_clock_save(struct core *core, struct batch *batch);
 void snapshot_clock_restore(struct core *core, struct slice value);
 

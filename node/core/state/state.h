@@ -149,7 +149,8 @@ struct core {
     bool greets;                   /* the start is durable, so Hello is served; before `started` */
     uint64_t *nonces;              /* of this directory's starts, newest first */
     size_t nonce_count;
-    bool forgot; /* this start may have lost accepts and promises (PROTOCOL 7 Forgetting) */
+    /* This start may have lost accepts and promises (protocol/recovery.md#lost-state). */
+    bool forgot;
     bool has_user_writes;   /* this process has committed a name, a directory or a file record */
     bool has_failed_commit; /* memory may no longer match the store, so no summary is stored */
     bool clean_marked;      /* the directory is marked clean: no commit any more */

@@ -5,18 +5,19 @@
 #include "core/state/event.h"
 
 struct work {
-    /* Uses only what the work owns, and takes or drops no reference to a blob that it shares. Its
-     * result depends on nothing else, so the core stays deterministic. */
+    /* Does the computation. Uses only memory that the work owns, and takes or drops no reference to
+     * a blob that it shares. Its result depends on nothing else, so the core stays
+     * deterministic. */
     void (*run)(struct work *work);
     /* Called in a later step, after `run`. Not called if the core ends first. */
     void (*done)(struct core *core, struct work *work);
-    /* Called last, in either case. */
+    /* Frees the work. Called last, whether or not `done` was called. */
     void (*free)(struct work *work);
     struct list link;
 };
 
 void work_start(struct core *core, struct work *work);
-void work_on_done(struct core *core, struct work *work); /* for EVENT_WORKED */
+void work_on_done(struct core *core, struct work *work); /* handles EVENT_WORKED */
 void work_free_all(struct core *core);
 
 #endif

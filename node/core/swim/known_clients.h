@@ -1,6 +1,6 @@
 /* known_clients: a storage node stores the addresses of the running clients, such as mounts, and
  * greets them at its next start. A client may be the only member that remembers a later state of
- * the node (PROTOCOL 7, "Restored and cloned data directories"). */
+ * the node (protocol/rollbacks.md#detecting-a-rollback). */
 #ifndef TOYSTORE_CORE_SWIM_KNOWN_CLIENTS_H
 #define TOYSTORE_CORE_SWIM_KNOWN_CLIENTS_H
 

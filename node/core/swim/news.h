@@ -7,7 +7,7 @@
 
 enum { NEWS_FIELDS = 18 };
 
-/* The flags in the last field; the other bits are reserved. */
+/* The flags in the last field of a gossip item about a member; the other bits are reserved. */
 enum { NEWS_KEEPS = 1, NEWS_FAR_SHIFT = 1 /* four bits */, NEWS_WITNESS = 32, NEWS_EMPTIED = 64 };
 enum { NEWS_CLEAN = 128 };
 

@@ -208,7 +208,8 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
         return; /* who was left behind is told so by its Hello */
     if (core->hooks->keeps_out(core, datagram.from))
         return;
-    /* A sender that no exchange has introduced may be from an abandoned history (PROTOCOL 7). */
+    /* A sender that no exchange has introduced may be from an abandoned history
+     * (protocol/abandoned-histories.md#peers-that-are-kept-out). */
     struct member_entry *m = members_get(core, datagram.from);
     if (core->self.layout_newest == 0 || (m != NULL && m->heard))
         hear_all(core, &datagram.news);

@@ -2,7 +2,8 @@
  * in which true conflicts are shown, and which minute of the past a version belongs to; and what
  * they stamp is shown to people: a clock far ahead is told in the log, in `members` and in
  * `status`, until somebody sets it. The median of the storing members' clocks is the cluster's
- * (PROTOCOL 12). Enters from swim.c with every datagram; each carries its sender's clock. */
+ * (protocol/snapshots.md#cluster-time). Enters from swim.c with every datagram; each carries its
+ * sender's clock. */
 #include "core/swim/swim.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"

@@ -31,7 +31,8 @@ static void payload(const struct core *core, struct buf *out)
     }
 }
 
-/* Who knows nothing of it waits for it too (PROTOCOL 8): it may have what others deleted. */
+/* Who knows nothing of it waits for it too (protocol/tombstones.md#blocked-collections): it may
+ * have what others deleted. */
 static void hear_remembered(struct core *core, const struct member *member)
 {
     if (member->id == core->id)

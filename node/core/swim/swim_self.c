@@ -1,6 +1,6 @@
 /* swim_self: what others say of this node. A suspicion is refuted; news of another process under
  * this node's id is old (our last process), or shows that the data directory has a twin
- * (PROTOCOL 7, Copies of a directory). */
+ * (protocol/rollbacks.md#detecting-a-rollback). */
 #include "core/members/identity.h"
 #include "core/members/progress.h"
 #include "core/rpc/rpc.h"

@@ -12,8 +12,10 @@
 #include <stdlib.h>
 
 enum {
-    SETTLE_PROBES = 6, /* wait after a start: mounts are not stored, and must reconnect */
-    SETTLE_MS = 2000,  /* the minimum of that wait */
+    /* Probe intervals to wait after a start, so that mounts, which are not stored, can
+     * reconnect. */
+    SETTLE_PROBES = 6,
+    SETTLE_MS = 2000, /* minimum wait after a start */
     ANNOUNCE_MS = 10
 };
 
@@ -21,9 +23,9 @@ struct negotiation {
     struct timer round_on_timer;
     uint64_t settled_us;
     size_t pending;  /* unanswered requests of the current round */
-    uint32_t held;   /* see negotiate_hold() */
+    uint32_t held;   /* highest version that negotiate_hold() allows; 0: no limit */
     bool announces;  /* this node activated a version, and announces it in one more round */
-    char *hold_file; /* see negotiate_set_hold_file(); NULL: none */
+    char *hold_file; /* description of the file that holds back upgrades; NULL: none */
 };
 
 struct negotiation *negotiate_new(void)

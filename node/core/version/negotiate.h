@@ -28,13 +28,14 @@ struct negotiation;
 struct negotiation *negotiate_new(void);
 void negotiate_free(struct negotiation *levels);
 void negotiate_start(struct core *core);
-/* Keeps this member, and with it the cluster, from moving beyond `version`, so that a process which
- * supports no more can still take its place. 0 ends that. */
+/* Keeps this member, and with it the cluster, from activating a protocol version above `version`,
+ * so that a process which supports no later one can still take its place. 0 ends the hold. */
 void negotiate_hold(struct core *core, uint32_t version);
-/* Sets this storage node's hold file, as the status report names it; "" if it has none. */
+/* Sets the description, for the status report, of the file that holds back protocol upgrades on
+ * this storage node; "" if there is none. */
 void negotiate_set_hold_file(struct core *core, const char *description);
-/* Begins to activate the newest version on a storage node, whatever hold files there are. Returns
- * NULL, or the reason why it cannot do so now. */
+/* Begins to activate the newest protocol version on a storage node, whatever hold files there are.
+ * Returns NULL, or the reason why it cannot do so now. */
 const char *negotiate_finish(struct core *core);
 /* Serves METHOD_PROTOCOL: records the sender's versions, and replies with the protocol versions
  * that this node supports, accepts and has active. */
@@ -42,8 +43,8 @@ void negotiate_handle(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_WANT. It only replies, because no version waits for a member's request. */
 void negotiate_handle_want(struct core *core, const struct rpc_request *request);
 struct status_report;
-/* Adds the active version, the processes that block the next one, and the quorum setting to
- * "status". */
+/* Adds the active protocol version, the processes that block the next one, and the quorum setting
+ * to "status". */
 void negotiate_report(const struct core *core, struct arena *arena, struct status_report *status);
 
 #endif

@@ -1,5 +1,5 @@
-/* holders: who holds which partition, as told (PROTOCOL 7 hold). What each has told is written by
- * move_tell.c and move_wish.c.
+/* holders: who holds which partition, as told (protocol/rebalancing.md#catching-up). What each has
+ * told is written by move_tell.c and move_wish.c.
  *
  * Enters from whoever takes a record from a peer, or counts who holds. */
 #include "core/view/holders.h"

@@ -1,4 +1,5 @@
-/* holders: what each peer has told of the partitions that it holds (PROTOCOL 7 hold). */
+/* holders: what each peer has told of the partitions that it holds
+ * (protocol/rebalancing.md#catching-up). */
 #ifndef TOYSTORE_CORE_HOLDERS_H
 #define TOYSTORE_CORE_HOLDERS_H
 

@@ -12,10 +12,11 @@
 
 enum {
     TICK_MS = 1000,
-    POLL_MS = 2500,    /* in which a running member answers a Hello */
-    RECENT_MS = 5000,  /* for which a Hello shows that its sender runs with this member's history */
-    WARN_MS = 4000,    /* ordinary changes reach every member sooner */
-    SILENCE_MS = 15000 /* after which a peer is forgotten */
+    POLL_MS = 2500,   /* time within which a running member answers a Hello */
+    RECENT_MS = 5000, /* how long a Hello proves that its sender runs with this member's history */
+    /* Delay before a divergence is reported; ordinary changes reach every member sooner. */
+    WARN_MS = 4000,
+    SILENCE_MS = 15000 /* a peer is forgotten after this time without a Hello */
 };
 
 struct lineage *lineage_new(void)

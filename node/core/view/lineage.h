@@ -1,5 +1,5 @@
 /* lineage: keeps out a member that may be left over from a history that a restore has abandoned
- * (PROTOCOL 7, "Abandoned histories").
+ * (protocol/abandoned-histories.md#peers-that-are-kept-out).
  *
  * Each Hello and its reply describe the sender's history. rules/lineage.h judges a peer that has
  * more than this member. While it is kept out, neither its requests, its replies, its gossip nor
@@ -11,8 +11,11 @@
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
 
-#define META_RESUMED  "resumed"  /* this node's `syncs` when it last found its history running */
-#define META_UNMERGED "unmerged" /* its highest lost `syncs` for which it has recorded a loss */
+/* Metadata key: this node's sync counter when it last found the cluster running with its own
+ * history. */
+#define META_RESUMED "resumed"
+/* Metadata key: the highest sync counter whose rollback this node has recorded as a data loss. */
+#define META_UNMERGED "unmerged"
 
 struct lineage *lineage_new(void);
 void lineage_free(struct lineage *lineage);
@@ -34,17 +37,16 @@ bool lineage_keeps_out(const struct core *core, node_id id);
 /* Records a data loss if the Hello of a permanently removed member shows this node's rollback. */
 void lineage_hear_removed(struct core *core, const struct rpc_greeting *greeting);
 
-/* A *divergence*: a running peer and this member cannot cooperate, because their histories differ.
- */
+/* A running peer that cannot cooperate with this member, because their cluster histories differ. */
 struct lineage_divergence {
     enum {
-        DIVERGENCE_PEER_ABANDONED, /* this member's history runs, or has gone on, without the peer
-                                    */
+        /* This member's history runs, or has gone on, without the peer. */
+        DIVERGENCE_PEER_ABANDONED,
         DIVERGENCE_SELF_ABANDONED, /* the peer's history has gone on without this member */
         DIVERGENCE_SELF_BEHIND,    /* too few nodes run to confirm the peer's history */
         DIVERGENCE_PEER_BEHIND     /* too few nodes run to confirm this member's history */
     } kind;
-    struct member peer; /* only `id`, `name`, `rpc` and `storing` */
+    struct member peer; /* the diverged peer; only `id`, `name`, `rpc` and `storing` are set */
 };
 
 typedef void lineage_divergence_fn(const struct core *core,

@@ -1,11 +1,11 @@
 /* lineage_compare: describes this member's history for a Hello, and compares a peer's description
- * with it (PROTOCOL 7, "Abandoned histories"). */
+ * with it (protocol/abandoned-histories.md#comparing-histories). */
 #include "core/members/members.h"
 #include "core/view/lineage_priv.h"
 #include "core/view/view_priv.h"
 #include "rules/recovery.h"
 
-enum { LINEAGE_PROTOCOL = 8 }; /* of the first release that sends a lineage_item */
+enum { LINEAGE_PROTOCOL = 8 }; /* version of the first release that sends a lineage_item */
 
 bool lineage_is_set_back(const struct core *core)
 {

@@ -1,7 +1,7 @@
-/* lineage_loss: records a loss when a peer proves that this node was set back, but its copy will
- * never be merged, because it is from an abandoned history or was permanently removed (PROTOCOL 7,
- * "Abandoned histories"). Such a peer repeats its Hello, so the node stores how far it has
- * reported, in the same commit as the loss. */
+/* lineage_loss: records a loss when a peer proves that this node was rolled back, but its copy will
+ * never be merged, because it is from an abandoned history or was permanently removed
+ * (protocol/abandoned-histories.md#peers-that-are-kept-out). Such a peer repeats its Hello, so the
+ * node stores how far it has reported, in the same commit as the loss. */
 #include "core/members/members.h"
 #include "core/members/progress.h"
 #include "core/view/lineage_priv.h"

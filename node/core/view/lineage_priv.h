@@ -5,39 +5,48 @@
 #include "core/view/lineage.h"
 #include "rules/lineage.h"
 
-/* lineage_item.flags */
+/* The bits of lineage_item.flags, with which a Hello describes its sender's cluster history. */
 enum {
     LINEAGE_STORES = 1,
     LINEAGE_STARTED = 2,
     LINEAGE_SET_BACK = 4,        /* the sender has yet to recover from a rollback */
     LINEAGE_DISPUTED = 8,        /* a member disputes the sender's history */
-    LINEAGE_LISTS_SENDER = 16,   /* the sender's newest layout has the sender */
-    LINEAGE_LISTS_RECEIVER = 32, /* and the receiver */
-    LINEAGE_KEEPS_OUT = 64,      /* the sender keeps the receiver out */
-    LINEAGE_ABANDONS = 128 /* and its own history runs, or has gone on, without the receiver */
+    LINEAGE_LISTS_SENDER = 16,   /* the sender's newest layout includes the sender */
+    LINEAGE_LISTS_RECEIVER = 32, /* the sender's newest layout includes the receiver */
+    /* The sender rejects the receiver because their histories differ. */
+    LINEAGE_KEEPS_OUT = 64,
+    /* With LINEAGE_KEEPS_OUT: the sender's history runs, or has gone on, without the receiver. */
+    LINEAGE_ABANDONS = 128
 };
 
-/* A storage node, or a client that differs from this member, as of its last Hello. */
+/* A peer's cluster history, as of its last Hello. Kept for storage nodes, and for clients whose
+ * history differs from this member's. */
 struct lineage_peer {
     node_id id;
     struct session session;
     struct blob *bytes;
-    struct lineage_item said; /* borrows from `bytes` */
+    struct lineage_item said; /* the history that the peer described; points into `bytes` */
     enum lineage_memory memory;
     struct node_progress remembered;
     enum lineage_relation relation;
     enum lineage_verdict verdict;
-    uint32_t refusal; /* LINEAGE_KEEPS_OUT and LINEAGE_ABANDONS, from its last reply */
+    /* Flags LINEAGE_KEEPS_OUT and LINEAGE_ABANDONS of the peer's last reply; 0 if it accepts this
+     * member. */
+    uint32_t refusal;
     uint64_t heard_us;
-    uint64_t differs_since_us; /* 0 while there is no divergence */
+    uint64_t differs_since_us; /* when the two histories were found to conflict; 0 if they do not */
 };
 
 struct lineage {
-    struct map peers; /* by id */
+    struct map peers; /* node id -> struct lineage_peer */
     struct timer tick;
-    uint64_t resumed_syncs;  /* META_RESUMED */
-    uint64_t unmerged_syncs; /* META_UNMERGED */
-    bool has_resumed;        /* in this process */
+    /* This node's sync counter when it last found the cluster running with its own history
+     * (META_RESUMED). */
+    uint64_t resumed_syncs;
+    /* Highest sync counter whose rollback is recorded as a data loss (META_UNMERGED). */
+    uint64_t unmerged_syncs;
+    /* True once this process has found the cluster running with its own history. */
+    bool has_resumed;
 };
 
 static inline bool lineage_verdict_keeps_out(enum lineage_verdict verdict)

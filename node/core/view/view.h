@@ -1,5 +1,6 @@
 /* view: which layouts are live, each partition's epoch, and what this node knows of both
- * (PROTOCOL 1 and 7). Every request between members passes view_admit before anything else. */
+ * (protocol/terms.md#eras-views-and-ballots, protocol/rebalancing.md#layout-changes). Every request
+ * between members passes view_admit before anything else. */
 #ifndef TOYSTORE_CORE_VIEW_H
 #define TOYSTORE_CORE_VIEW_H
 
@@ -8,8 +9,8 @@
 
 #define FORK_UNJOINED UINT32_MAX
 
-/* A recovering replica's copy of a partition must be merged with the others' (PROTOCOL 7, "Forks").
- * All zero: it need not. */
+/* A recovering replica's copy of a partition must be merged with the others'
+ * (protocol/forks.md#merging-registers). All zero: it need not. */
 struct partition_fork {
     uint32_t epoch; /* of the first merge that this replica has joined, or FORK_UNJOINED */
     node_id node;   /* the replica that has served after its rollback, if that is known */
@@ -22,8 +23,10 @@ struct partition {
     bool mute;              /* forgot something here, until it has recovered: see view_mute */
     struct era voted;       /* while mute: the last era in which it may have voted, or ERA_UNKNOWN */
     struct partition_fork fork; /* only while mute */
-    struct era held;        /* the newest era in which it has taken it (PROTOCOL 7); fsynced */
-    struct era collected;   /* tombstones of older eras were collected (PROTOCOL 8) */
+    /* The newest era in which it has taken it (protocol/rebalancing.md#catching-up); fsynced. */
+    struct era held;
+    /* Tombstones of older eras were collected (protocol/tombstones.md#covered-sloppy-puts). */
+    struct era collected;
     bool forgets;           /* just heard of it, with covered sloppy puts here; not written */
     uint64_t collected_at;  /* this session's last op by then (core->sequence); not written */
 };
@@ -158,7 +161,7 @@ bool view_is_witness(const struct core *core, node_id id);
 node_id *view_everybody(const struct core *core, size_t *ret_count);
 /* The founder's: layout 1 is chosen by being written, and held. */
 void view_found(struct core *core, struct layout *layout);
-/* All before `newest` is finished (PROTOCOL 7). */
+/* All before `newest` is finished (protocol/rebalancing.md#finishing-and-cleaning-up). */
 void view_finish(struct core *core, uint32_t newest, struct resume resume);
 /* Makes a layout known (chosen as .toystore/layouts/N); fsynced, then view_changed. */
 void view_learn_layout(struct core *core, struct layout *layout, uint32_t oldest,

@@ -1,8 +1,8 @@
-/* view_admit: the view check before every request between members (PROTOCOL 1 view), and the
- * waiting for a newer view: of a request that came under one (parked), and of an asker that was
- * told STALE (adopts).
- * Enters from replica, lead, tree ... (handlers) and coord (askers); leaves to view_learn (layouts)
- * and the disk (epochs), then back through the hook `request` or the asker's done. */
+/* view_admit: the view check before every request between members
+ * (protocol/terms.md#eras-views-and-ballots), and the waiting for a newer view: of a request that
+ * came under one (parked), and of an asker that was told STALE (adopts). Enters from replica, lead,
+ * tree ... (handlers) and coord (askers); leaves to view_learn (layouts) and the disk (epochs),
+ * then back through the hook `request` or the asker's done. */
 #include "core/view/view_priv.h"
 
 static void wait_step(struct core *core, struct view_wait *wait);

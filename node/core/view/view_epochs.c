@@ -1,4 +1,5 @@
-/* view_epochs: learns the epochs of many partitions in one request (PROTOCOL 1).
+/* view_epochs: learns the epochs of many partitions in one request
+ * (protocol/terms.md#learning-epochs).
  *
  * A tombstone collection changes the view of every partition, and only storage nodes are notified.
  * Another member would learn each view from a STALE reply, and send that request twice. After one

@@ -1,6 +1,6 @@
-/* view_gone: members that will never come back (PROTOCOL 7 Gone) are marked in every layout that is
- * known here, so that no quorum is larger than what is left; nobody hears them, nobody waits for
- * them, and their ids are refused for ever.
+/* view_gone: members that will never come back (protocol/fault-tolerance.md#permanent-removal) are
+ * marked in every layout that is known here, so that no quorum is larger than what is left; nobody
+ * hears them, nobody waits for them, and their ids are refused for ever.
  *
  * The set only grows. Who knows it later waits a little longer for those who will never answer, and
  * so does nothing that others would not.

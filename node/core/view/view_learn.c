@@ -1,8 +1,7 @@
 /* view_learn: how a layout becomes live here: fetched from a peer that knows it, or just chosen,
- * written durably, then in force; and epochs likewise (PROTOCOL 1 view, 7 choose and raise).
- * Enters from view_admit, move (a layout was chosen or finished) and gossip; leaves to
- * view_changed.
- */
+ * written durably, then in force; and epochs likewise (protocol/terms.md#eras-views-and-ballots,
+ * protocol/rebalancing.md#choosing-a-layout, protocol/rebalancing.md#raising-the-epoch). Enters
+ * from view_admit, move (a layout was chosen or finished) and gossip; leaves to view_changed. */
 #include "core/members/quorum_setting.h"
 #include "core/view/view_priv.h"
 

@@ -1,5 +1,6 @@
-/* view_raise: noting epochs of partitions, and that they are held, fsynced (PROTOCOL 7).
- * Enters from view_admit (a sender knew more), move (raise, recover); leaves to view_changed. */
+/* view_raise: noting epochs of partitions, and that they are held, fsynced
+ * (protocol/rebalancing.md#raising-the-epoch). Enters from view_admit (a sender knew more), move
+ * (raise, recover); leaves to view_changed. */
 #include <stdlib.h>
 
 #include "core/view/view_priv.h"
