@@ -13,14 +13,14 @@ struct lasting_disk_file {
     struct lasting_file base;
     struct temporary_file *data;
     unsigned number;
-    char path[PATH_MAX]; /* of `data`; empty: nothing can be saved */
+    char path[PATH_MAX]; /* path of the data file; empty if no checkpoint can be saved */
 };
 
-/* Makes `data` (borrowed, and still unused) the lasting file `number`. Without a data directory, it
- * stays temporary, and saving fails with -ENOTSUP. */
+/* Makes the temporary file `data` (borrowed, and still unused) the persistent scratch file
+ * `number`. Without a data directory, it stays temporary, and saving fails with -ENOTSUP. */
 void lasting_file_init(struct lasting_disk_file *file, struct temporary_file *data, unsigned number,
                        bool has_data_directory);
-/* Returns the bytes that all lasting files take in the data directory. */
+/* Returns the bytes that all persistent scratch files take in the data directory. */
 uint64_t lasting_files_bytes(const char *directory);
 
 #endif

@@ -10,13 +10,14 @@ struct driver;
 /* Stands for every key: the node is stopping, and the replicas will send no more recalls. */
 #define LEASE_HOOK_ALL UINT64_MAX
 
-/* Gets one of the hashes of struct entry_lease. It runs before the recall is answered, or before
- * this node's own put is sent, and must not call into the node. */
+/* Called when a lease ends early, with one of the hashes of struct entry_lease. It runs before the
+ * recall is answered, or before this node's own put is sent, and must not call into the node. */
 typedef void lease_hook_fn(void *arg, uint64_t hash);
 void lease_hook_set(struct driver *driver, lease_hook_fn *ended, void *arg);
 
-/* Like lease_report_find(), but finds nothing once the node is stopping, or while it remembers a
- * sloppy put of the key. `until_us` is by the clock of toystore_now_ns(). */
+/* Finds the lease that covers `key`, like lease_report_find(). Returns false once the node is
+ * stopping, or while it remembers a sloppy put of the key. `until_us` is by the clock of
+ * toystore_now_ns(). */
 bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret);
 
 #endif

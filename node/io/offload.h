@@ -12,9 +12,11 @@ struct work;
 
 struct offload {
     struct workers *workers;
-    struct lane *io;       /* these jobs may wait for a descriptor, briefly */
-    struct lane *computes; /* these never wait */
-    struct lane *requests; /* scheduled like the loop, since a small request may wait for it */
+    struct lane *io;       /* queue of jobs that may wait briefly for a descriptor */
+    struct lane *computes; /* queue of CPU-bound jobs, which never wait */
+    /* Queue of jobs that read FUSE requests; its threads have the event loop's priority, since a
+     * small request may wait for them. */
+    struct lane *requests;
     uint64_t trimmed_ms;
 };
 

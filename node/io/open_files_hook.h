@@ -7,7 +7,8 @@
 
 struct driver;
 
-/* Call this on the node's thread, where `is_open` runs too. It must not call into the node. */
+/* Sets the callback that returns whether a file is open in this process. Call this on the node's
+ * thread, where `is_open` runs too. The callback must not call into the node. */
 void open_files_hook_set(struct driver *driver,
                          bool (*is_open)(void *arg, const struct toystore_op *file), void *arg);
 

@@ -15,7 +15,7 @@ struct job_file {
     struct driver *driver;
     uint64_t id;
     struct temporary_file temporary;
-    struct lasting_disk_file lasting; /* if the id is that of one */
+    struct lasting_disk_file lasting; /* used only if the file is one that survives restarts */
     enum { FILE_IDLE, FILE_IN_JOB, FILE_CLOSING } state;
     struct job job;
     struct scratch_job *core_job;

@@ -10,7 +10,9 @@ struct action;
 struct driver;
 
 struct scratch_jobs {
-    struct lane *lane; /* NULL: there has been no job, and the other fields are not set up */
+    /* Queue and threads of the jobs; NULL before the first job, when the other fields are not set
+     * up. */
+    struct lane *lane;
     struct list files;
     uv_timer_t progress_timer;
 };

@@ -12,18 +12,20 @@
 struct temporary_file {
     struct scratch_file file;
     char *directory;
-    const char *path;   /* borrowed. If set, the file is opened there, and outlives the process */
-    int fd;             /* -1: not created */
-    uint64_t reserve;   /* twice as many bytes stay free; 0: a default for the file system's size */
+    /* If not NULL, the file is opened at this borrowed path, and outlives the process. */
+    const char *path;
+    int fd; /* the open file; -1 until it is created */
+    /* Writes leave twice this many bytes free, or at least a default for the file system's size. */
+    uint64_t reserve;
     uint64_t unchecked; /* bytes that may be written before free space is measured again */
-    /* Another thread may use these. */
-    atomic_bool is_cancelled; /* all I/O fails with -ECANCELED */
+    /* Other threads may access the remaining fields. */
+    atomic_bool is_cancelled; /* if true, all I/O fails with -ECANCELED */
     atomic_uint_fast64_t transfers, size;
 };
 
 /* Prepares a temporary file in `directory`, which is copied. NULL: $TMPDIR, or else /var/tmp. */
 void temporary_file_init(struct temporary_file *file, const char *directory);
-/* The functions in `file->file`, for callers that know its type. */
+/* The read_at and write_at functions of a temporary file, for callers that know its type. */
 int temporary_file_read(struct scratch_file *base, uint64_t offset, void *data, size_t size);
 int temporary_file_write(struct scratch_file *base, uint64_t offset, const void *data, size_t size);
 /* Closes and so deletes the file. May block while the file system frees the space. */

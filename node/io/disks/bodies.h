@@ -16,19 +16,21 @@ struct bodies_host {
     struct workers *workers;
     void (*answer)(void *arg, struct core_event *event);
     void (*log)(void *arg, int level, const char *line);
-    void (*want_sync)(void *arg); /* the store should be synced within a second */
-    void (*changed)(void *arg);   /* bodies have become missing, or a disk has changed its state */
-    void (*reclaimed)(void *arg); /* packs_purged() may have another result */
+    void (*want_sync)(void *arg); /* requests a sync of the store within a second */
+    /* Called when bodies have become missing, or a disk has changed its state. */
+    void (*changed)(void *arg);
+    void (*reclaimed)(void *arg); /* called when the result of packs_purged() may have changed */
     void *arg;
-    struct readers *readers; /* NULL: the index is read on the loop */
+    struct readers *readers; /* threads that read the index; NULL: the event loop reads it */
 };
 
 struct bodies;
 
 struct bodies_ops {
-    /* Carries out ACTION_BODY. The answer may come before this returns. */
+    /* Carries out a body store request (ACTION_BODY). The answer may come before this returns. */
     void (*request)(struct bodies *bodies, const struct action *action);
-    /* Writes to the store, and makes the changes in the same batch. Uses up their tickets. */
+    /* Writes `writes` to the store, and applies the body `changes` in the same batch. Consumes the
+     * tickets of their staged bodies. */
     int (*write)(struct bodies *bodies, const struct toystore_write *writes, size_t count,
                  const struct body_change *changes, size_t change_count);
     /* Whether the key has a body, or is listed as missing. True if that cannot be read. This and
@@ -40,14 +42,14 @@ struct bodies_ops {
     int (*measure)(struct bodies *bodies, struct slice key, struct body_usage *ret,
                    struct blob **ret_group);
     void (*report)(struct bodies *bodies, struct body_report *ret);
-    void (*free)(struct bodies *bodies); /* after workers_stop() */
+    void (*free)(struct bodies *bodies); /* frees the body store; call it after workers_stop() */
 };
 
 struct bodies {
     const struct bodies_ops *ops;
 };
 
-/* Describes the entry's `measure_error` or `write_error` in its `problem`, unless it has one. */
+/* Fills disk->problem with a message for its `measure_error` or `write_error`, unless it is set. */
 void disk_report_explain(struct disk_report *disk);
 
 /* ---- for any store: the bodies are values in it ---- */
@@ -56,21 +58,21 @@ struct bodies *plain_bodies_new(const struct bodies_host *host);
 
 /* ---- for store_rocksdb: the bodies are in pack files ---- */
 
-/* Notes, kept elsewhere, of where the file system of a directory was mounted. They protect a new
- * disk until it has its DISK file. Any thread may call these; both may be NULL. */
+/* Callbacks that record, outside a directory, where its file system was mounted. They protect a new
+ * disk until it has its DISK file. Any thread may call them; both may be NULL. */
 struct mount_notes {
     bool (*is_unmounted)(const char *path);
     void (*note)(const char *path);
 };
 
 struct packs_options {
-    const char *data;         /* the data directory */
-    const char *const *disks; /* absolute paths; ends with NULL; may be NULL */
+    const char *data;         /* path of the data directory */
+    const char *const *disks; /* NULL-terminated absolute paths of the disks; may be NULL */
     const char *cluster, *node;
-    uint64_t node_id; /* 0 at the first start */
+    uint64_t node_id; /* this node's id; 0 at its first start */
     uint64_t random_seed;
     uint32_t probe_interval_ms;
-    bool repaired; /* the database may have lost parts of the index */
+    bool repaired; /* true if the database was repaired, and may have lost parts of the index */
     bool is_witness;
     struct mount_notes mounts;
 };
@@ -84,24 +86,25 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
  * `reserve` is the space to keep free on the file system of the data directory. Call it before each
  * request, and before each tick. */
 void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve);
-/* Passes on what the other members know about the age of the index; call it before each tick. Until
- * then, the gaps that a crash has left are not freed. */
+/* Sets whether the other members confirm that the body index is current; call it before each tick.
+ * Until the first call, the gaps that a crash has left in packs are not freed. */
 void packs_set_standing(struct bodies *bodies, enum index_standing standing);
-/* Returns true if unknown bodies are kept for a recovery from other members. */
+/* Returns true if bodies that the index does not list are being kept for a recovery from other
+ * members. */
 bool packs_await_recovery(struct bodies *bodies);
-/* Keeps those bodies beyond the recovery while `is_lossy`: it may have missed their heads, and a
- * newer data directory may be put back. Call it before packs_set_standing(). */
+/* While `is_lossy`, keeps unindexed bodies even after a recovery: it may have missed their heads,
+ * and a newer data directory may be put back. Call it before packs_set_standing(). */
 void packs_set_recovery_lossy(struct bodies *bodies, bool is_lossy);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);
 uint64_t packs_tick_ms(const struct bodies *bodies);
 
-/* Makes the reads that `write` would make for this change, and changes nothing. */
+/* Prefetches the index rows that a write of this body change would read. Changes nothing. */
 void packs_read_before_write(struct bodies *bodies, const struct body_change *change);
 
-/* Report a sync of the store, so that the space of bodies freed before it can be reclaimed: that is
- * safe only once the commit that freed them is durable. Call packs_sync_begins() before each sync,
- * and pass its result to packs_synced() if the sync succeeds. */
+/* These report a sync of the store, so that the space of bodies freed before it can be reclaimed:
+ * that is safe only once the commit that freed them is durable. Call packs_sync_begins() before
+ * each sync, and pass its result to packs_synced() if the sync succeeds. */
 uint64_t packs_sync_begins(struct bodies *bodies);
 void packs_synced(struct bodies *bodies, uint64_t generation);
 /* Returns true while the sync `generation` must not be acknowledged to the writer of a body, since

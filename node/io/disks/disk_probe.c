@@ -12,7 +12,7 @@
 struct probe {
     struct job job;
     struct disk *disk;
-    struct shared_fd *dir; /* the disk's, if it was online */
+    struct shared_fd *dir; /* the disk's directory, if the disk was online */
     struct disk_check check;
     struct attempt index_reads;
 };

@@ -9,7 +9,7 @@
 #include "core/state/event.h"
 
 struct index_page {
-    size_t limit; /* set by the caller */
+    size_t limit; /* most rows to read; set by the caller */
     struct scan_pair *pairs;
     size_t count;
     bool more;

@@ -14,7 +14,8 @@
 #include "io/store/stores.h"
 
 enum { PACK_KEY_SIZE = 9, PACK_ROW_SIZE = 21, DISK_KEY_SIZE = 5, DISK_ROW_FIXED = 41 };
-enum { PACK_STAMP_SIZE = 24 }; /* earlier releases ignore it, and write rows without it */
+/* Bytes of inode, size and ctime in a pack's row; earlier releases ignore and omit them. */
+enum { PACK_STAMP_SIZE = 24 };
 enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4, PACK_HAD_TAIL = 8 };
 enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4, DISK_SCRUB_ASKED = 8 };
 

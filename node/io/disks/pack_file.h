@@ -5,13 +5,14 @@
 
 #include "io/disks/pack_format.h"
 
-/* Names one pack. With `dir` -1 it is opened through `path`, which is safe only for reading. */
+/* Identifies one pack file. With `dir` -1 it is opened through `path`, which is safe only for
+ * reading. */
 struct pack_name {
     int dir;
     const char *path;
     uint64_t owner;
     uint32_t number;
-    bool in_data; /* below the data directory, for which the event loop may wait */
+    bool in_data; /* true if the pack is in the data directory, on which the event loop may block */
 };
 
 struct pack_range {
@@ -29,7 +30,8 @@ static inline bool pack_stamp_equal(const struct pack_stamp *a, const struct pac
     return a->inode == b->inode && a->size == b->size && a->ctime_ns == b->ctime_ns;
 }
 
-/* Whether appending and punching can have led from `known` to `now`. An inode of 0 is unknown. */
+/* Whether appends and hole punches alone can have changed a pack file from the state `known` to
+ * `now`. An inode of 0 is unknown. */
 static inline bool pack_stamp_continues(const struct pack_stamp *known,
                                         const struct pack_stamp *now)
 {
@@ -49,13 +51,14 @@ int pack_create(const struct pack_name *name);
 int pack_unlink(const struct pack_name *name);
 /* Fsyncs the file, and with `is_new` its directories. -ENOENT if it has been deleted. */
 int pack_sync(const struct pack_name *name, int fd, bool is_new);
-/* The same for a file that is not open. Succeeds if the file is missing or unreadable, since
- * its bodies then are too. */
+/* Fsyncs a pack file that is not open. Succeeds if the file is missing or unreadable, since its
+ * bodies then are too. */
 int pack_sync_by_name(const struct pack_name *name);
 
 struct pack_stamp pack_stamp_of(int fd);
 struct pack_stamp pack_stamp_at(const struct pack_name *name);
-/* Like pack_stamp_at(), but returns an error instead of waiting for the disk. */
+/* Stores the pack file's inode, size and ctime in *ret, or returns an error instead of waiting for
+ * the disk. */
 int pack_stamp_cached(const struct pack_name *name, struct pack_stamp *ret);
 
 int pack_write_body(const struct pack_name *name, int fd, uint32_t offset, struct slice key,
@@ -68,10 +71,11 @@ int pack_read_body(const struct pack_name *name, int fd, uint32_t offset, struct
  * An error means only that this was not possible; pack_read_body() may still succeed. */
 int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
                      struct blob *body);
-/* Whether pack_read_cached() is certain not to block on the file system of this file. */
-/* Like those two, but fill `part` with the bytes from `at` on, and verify nothing. */
+/* Like pack_read_body() and pack_read_cached(), but these fill `part` with the bytes from the
+ * offset `at` on, and verify nothing. */
 int pack_read_part(int fd, off_t at, struct blob *part);
 int pack_read_part_cached(const struct pack_name *name, off_t at, struct blob *part);
+/* Whether pack_read_cached() is certain not to block on the file system of this file. */
 bool pack_can_read_cached(int fd);
 
 /* Frees a range of the file by punching a hole, or overwrites the range with zeros if the file

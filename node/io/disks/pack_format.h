@@ -13,7 +13,7 @@
 #include "base/buf.h"
 
 enum {
-    DATA_DISK = 1, /* the number of the place below the data directory */
+    DATA_DISK = 1, /* disk number of the packs that are stored in the data directory */
     PACK_BLOCK = 4096,
     PACK_SIZE_MAX = 1 << 30,
     PACK_BODY_MAX = 1100 << 10,
@@ -43,10 +43,11 @@ static inline uint32_t pack_span(size_t key_size, size_t body_size)
                       PACK_BLOCK);
 }
 
-/* The DISK file: four lines of text. The names are only for messages. */
+/* The content of the DISK file, which identifies a disk in four lines of text. The cluster and node
+ * names are only for messages. */
 struct disk_label {
     char cluster[65], node[65];
-    uint64_t owner; /* the id that the node had when it took its first disk */
+    uint64_t owner; /* id that the owning node had when it claimed its first disk */
     uint32_t number;
 };
 
@@ -54,10 +55,11 @@ void disk_label_encode(char out[DISK_LABEL_MAX], const struct disk_label *label)
 /* Decodes a disk's label. Returns 0, -EPROTO for a later format, or -EBADMSG. */
 int disk_label_decode(struct slice bytes, struct disk_label *ret);
 
-/* The SERIAL file: the number (8 bytes), and a checksum (8) that is seeded with the disk's id. */
+/* Encodes a disk's SERIAL file: the serial (8 bytes), and a checksum (8) that is seeded with the
+ * disk's id. */
 void disk_serial_encode(uint8_t out[DISK_SERIAL_SIZE], uint64_t serial, uint64_t owner,
                         uint32_t disk);
-/* Returns the number, or 0 if the bytes are corrupt or belong to another disk. */
+/* Decodes a SERIAL file. Returns the serial, or 0 if the bytes are corrupt or from another disk. */
 uint64_t disk_serial_decode(struct slice bytes, uint64_t owner, uint32_t disk);
 
 #endif

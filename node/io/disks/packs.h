@@ -1,5 +1,5 @@
-/* packs: the functions that the files of the body store on pack files share, by file. Their state
- * and its invariants are in packs_state.h. */
+/* packs: the internal functions of the body store on pack files, grouped by source file. Their
+ * state and its invariants are in packs_state.h. */
 #ifndef TOYSTORE_IO_DISKS_PACKS_H
 #define TOYSTORE_IO_DISKS_PACKS_H
 
@@ -19,7 +19,7 @@ void request_detach(struct request *request);
 void disk_advance(struct disk *disk);
 /* Whether a search of the disks is running, which may find bodies that are listed as missing. */
 bool packs_search_runs(const struct packs *packs);
-/* Starts what has waited for the end of such a search, if it has ended. */
+/* Resumes the work that waited for a search of the disks for missing bodies, if it has ended. */
 void packs_resume_after_search(struct packs *packs);
 
 /* ---- packs_report.c ---- */
@@ -31,7 +31,7 @@ void packs_report(struct bodies *bodies, struct body_report *ret);
 
 /* Returns the space of the disk's file system, less the reserve. */
 struct pool_space disk_space_usable(const struct disk *disk);
-/* Return the bytes that background work may write to one disk, or to all but `except`, before
+/* These return the bytes that background work may write to one disk, or to all but `except`, before
  * snapshots would expire early. Negative: they are beyond that point. */
 int64_t disk_headroom(const struct disk *disk);
 int64_t packs_headroom(const struct packs *packs, const struct disk *except);
@@ -52,7 +52,7 @@ enum disk_state disk_state(const struct disk *disk);
 /* Whether the disk still has bodies, although no --disk option names it. */
 bool disk_is_dropped(const struct disk *disk);
 bool disk_takes_bodies(const struct disk *disk);
-/* Record that a background job has been submitted, and that it has ended. */
+/* These record that a background job of the disk has been submitted, and that it has ended. */
 void disk_work_begin(struct disk *disk, enum disk_work work);
 void disk_work_end(struct disk *disk, enum disk_work work);
 uint64_t disk_reserve(const struct disk *disk);
@@ -82,10 +82,11 @@ struct index_update {
     struct batch rows;
     struct index_step *steps;
     size_t count, capacity;
-    struct map latest; /* key -> struct place */
+    struct map latest; /* key -> struct place: each body's location after the changes so far */
 };
 
-/* Read and write a row of `kind` that maps the key to a place. PLACE_NONE stands for no row. */
+/* These read and write an index row of `kind` that maps a key to its body's location. PLACE_NONE
+ * stands for no row. */
 int place_read(struct packs *packs, uint8_t kind, struct slice key, struct place *ret);
 void place_row(struct batch *rows, uint8_t kind, struct slice key, const struct place *place);
 int body_find(struct packs *packs, struct slice key, struct place *ret);
@@ -143,35 +144,38 @@ uint64_t serial_stored(struct packs *packs, uint32_t number);
 /* Compares the index with a disk that has come online. `on_disk` is its serial, or 0. */
 void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs);
 void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial);
-/* A commit that adds bodies to the disk stores serial_next(), and on success calls the second. */
+/* A commit that adds bodies to the disk stores serial_next() as the disk's serial, and calls
+ * serial_committed() if it succeeds. */
 uint64_t serial_next(const struct disk *disk);
 void serial_committed(struct disk *disk);
 /* Notes that a writer waits for a body on the disk to be durable; see packs_serials_lag(). Call
  * it once the body is committed. */
 void serial_await(struct disk *disk);
-/* Copies the last durable serial to the disk, if that is due. */
+/* Writes the disk's last durable serial from the index to its SERIAL file, if that is due. */
 void serial_advance(struct disk *disk);
 
 /* ---- packs_rollback.c ---- */
 
-int rollback_load(struct packs *packs); /* after tables_load() */
+int rollback_load(struct packs *packs); /* call it after tables_load() */
 void rollback_row(struct batch *rows, const struct packs *packs);
-/* Writes the state and all serials to the index. rollback_advance() repeats a failed write. */
+/* Writes the rollback state and all disks' serials to the index. rollback_advance() repeats a
+ * failed write. */
 void rollback_save(struct packs *packs);
-/* Stops the freeing of space in older packs, and has them searched. ROLLBACK_POSSIBLE replaces no
- * other open state. */
+/* Records that the index may be older than the disks: stops freeing space in older packs, and
+ * schedules their search for unindexed bodies. ROLLBACK_POSSIBLE replaces no other open state. */
 void rollback_suspect(struct packs *packs, enum rollback_state state);
 void rollback_advance(struct packs *packs);
-/* Fills in `keeps_unknown` and `has_lost_writes`. */
+/* Reports a rollback of the index in ret->keeps_unknown and ret->has_lost_writes. */
 void rollback_report(struct packs *packs, struct body_report *ret);
-/* Stops reporting `has_lost_writes` if a report has had it. The core has stored the loss by then.
- */
+/* Stops setting body_report.has_lost_writes once a report has included it. The core has stored the
+ * loss by then. */
 void rollback_end_notice(struct packs *packs);
 /* Whether a read has probably failed only because a newer index has freed or moved the body. */
 bool rollback_explains(const struct pack *pack, int status);
-/* Notes a body that is kept at `place`, although the index does not locate it there. */
+/* Records an unindexed body that was found at `place`, so that a recovery can attach it later. */
 void unknown_add(struct index_update *update, struct slice key, const struct place *place);
-/* Returns the place of such a body and removes the note, or returns PLACE_MISSING. */
+/* Returns the location that unknown_add() has recorded for the key, and removes that row. Returns
+ * PLACE_MISSING if there is none. */
 struct place unknown_take(struct index_update *update, struct slice key);
 
 /* ---- disk_probe.c ---- */
@@ -179,7 +183,7 @@ struct place unknown_take(struct index_update *update, struct slice key);
 void disk_probe(struct disk *disk);
 /* Records a failed write or fsync. The disk is failing until its probes' trial writes succeed. */
 void disk_note_write_error(struct disk *disk, int status);
-/* Makes the next probe of an online disk test a write. That of an offline disk does so anyway. */
+/* Makes the next probe of an online disk test a write. Probes of offline disks always do. */
 void disk_suspect(struct disk *disk);
 /* Takes the disk offline until a probe succeeds, and records `what` and `status` as its problem.
  * Its health becomes `at_best`, unless it is worse already. Its requests go to other disks, or
@@ -195,7 +199,7 @@ void stage_begin(struct request *request);
  * which may be NULL. `status` is the error of the last attempt. stages_dispatch() must follow. */
 void stage_again(struct request *request, const struct disk *not_on, int status);
 void stages_dispatch(struct packs *packs);
-/* Requeues the pending writes of a stalled disk with stage_again(), if another disk is ready for
+/* Requeues the pending writes of a stalled disk with stage_again(), if another disk can take
  * them. */
 void stages_evade(struct disk *disk);
 /* Consumes the ticket of a staged body, and returns the body's location. Its state is PLACE_BAD if
@@ -227,40 +231,46 @@ struct inspection_result {
  * with the result, unless it returns an error or the store closes first. */
 int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,
                   void (*done)(struct pack *pack, const struct inspection_result *result));
-/* Like inspect_begin(), but takes a good body for readable if the file has no hole there, unless it
- * is the pack's last. That finds an older copy: a pack only grows, so such a copy lacks its end. */
+/* Like inspect_begin(), but assumes that a good body is readable if the file has no hole there,
+ * unless it is the pack's last. That detects an older copy of the file: a pack only grows, so such
+ * a copy lacks its end. */
 int skim_begin(struct pack *pack, uint32_t offset,
                void (*done)(struct pack *pack, const struct inspection_result *result));
 
 /* ---- packs_confirm.c ---- */
 
-/* Answers a check of the body at request->place, like read_begin(). */
+/* Checks that the body at request->place is still stored. Ends with request_finish(), like
+ * read_begin(). */
 void confirm_begin(struct request *request, struct disk *disk);
 
 /* ---- packs_revalidate.c ---- */
 
-/* Has the pack read back. Until then its bodies are confirmed only by reading them. */
+/* Marks the pack's file as possibly changed, and schedules reading it back. Until then its bodies
+ * are confirmed only by reading them. */
 void pack_doubt(struct pack *pack, enum pack_doubt doubt);
 void pack_trust(struct pack *pack);
-/* Begin a job that only examines the pack's file, or one that changes it. Call the second before
- * the job is counted in `writes` or `tidying`. */
+/* These capture the pack's expected stamp (inode, size, ctime) for a job that only examines its
+ * file, or for one that changes it. Call the second before the job is counted in `writes` or
+ * `tidying`. */
 struct pack_watch pack_watch(const struct pack *pack);
 struct pack_watch pack_watch_change(struct pack *pack);
-/* Whether watch->before is what the node expected. Any thread may call it. */
+/* Whether the pack file's observed stamp, watch->before, is the expected one. Any thread may call
+ * it. */
 bool pack_watch_matches(const struct pack_watch *watch);
-/* End those jobs: they doubt the pack if watch->before is not what the node has left. The second
- * also records watch->after. stages_dispatch() must follow. */
+/* These end a job that began with pack_watch() or pack_watch_change(). They call pack_doubt() if
+ * the file has changed outside the node. The second also records watch->after as the pack's stamp.
+ * stages_dispatch() must follow. */
 void pack_compare(struct pack *pack, const struct pack_watch *watch);
 void pack_changed(struct pack *pack, const struct pack_watch *watch);
-/* Compares the stamp of a pack on an online disk, if that is possible without blocking. Returns
- * true if it was, and the pack is not in doubt. */
+/* Compares the inode, size and ctime of a pack on an online disk with the recorded ones, if that is
+ * possible without blocking. Returns true if it was, and the pack is not in doubt. */
 bool pack_compare_cached(struct pack *pack);
 /* Makes all packs of a disk that has come online count as unverified until they are compared. */
 void revalidation_restart(struct disk *disk);
-/* Starts to compare the stamps of the disk's next packs. */
+/* Starts a job that checks the disk's next pack files for outside changes, by their stamps. */
 void revalidation_patrol(struct disk *disk);
 void revalidation_advance(struct disk *disk);
-/* Fills in `outdated`, `unverified` and `has_changed`. */
+/* Reports the disk's changed pack files in ret->outdated, ret->unverified and ret->has_changed. */
 void revalidation_report(const struct disk *disk, struct disk_report *ret);
 
 /* ---- packs_sync.c ---- */
@@ -274,7 +284,8 @@ bool pack_has_synced(const struct pack *pack, uint32_t offset);
 /* Suspends the request until the body at its place is fsynced or verified, or is lost, and then
  * resumes it. */
 void pack_wait(struct pack *pack, struct request *request);
-/* Starts a BODY_FLUSH. Ends with request_finish(), possibly before it returns. */
+/* Starts to fsync all committed bodies (BODY_FLUSH). Ends with request_finish(), possibly before it
+ * returns. */
 void flush_begin(struct request *request);
 void sync_advance(struct disk *disk);
 
@@ -283,11 +294,13 @@ void sync_advance(struct disk *disk);
 void pack_free_range(struct pack *pack, struct pack_range range);
 void pack_want_sweep(struct pack *pack);
 void pack_want_tidy(struct pack *pack);
-/* Whether the pack must be neither swept nor unlinked, since the index may lack bodies in it. */
+/* Whether the pack's gaps must not be punched, nor its file unlinked, because it may hold bodies
+ * that the index lacks. */
 bool pack_is_kept(const struct pack *pack);
-/* Queues the disk's packs that need not be kept any more. */
+/* Schedules the freeing of space in the disk's packs that pack_is_kept() no longer protects. */
 void tidy_release(struct disk *disk);
-/* Whether an online disk has yet to be listed, or has packs to search. */
+/* Whether an online disk must still be listed for unknown packs, or searched for unindexed
+ * bodies. */
 bool disk_must_search(const struct disk *disk);
 void tidy_advance(struct disk *disk);
 /* Checks whether the bodies freed before the sync `generation` are erased from this disk. Returns 0
@@ -300,9 +313,10 @@ int disk_purged(const struct disk *disk, uint64_t generation);
 void scrub_ask(struct disk *disk);
 void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms);
 void scrub_advance(struct disk *disk);
-/* Serves BODY_DRAIN without a path: see body_continue_drains(). */
+/* Moves a few bodies off each draining disk (BODY_DRAIN without a path); see
+ * body_continue_drains(). */
 void drain_step_begin(struct request *request);
-/* Serves BODY_DRAIN with a path. Its `flags` apply to all drains. */
+/* Starts to drain the disk at `path` (BODY_DRAIN with a path). `flags` apply to all drains. */
 int drain_begin(struct packs *packs, struct slice path, unsigned flags);
 /* Writes to `text` why the disk's drain cannot finish. Leaves `text` alone if nothing hinders
  * it. */

@@ -9,7 +9,7 @@
 
 struct confirmation {
     struct job job;
-    struct request *request; /* NULL: it has been answered */
+    struct request *request; /* the request to answer; NULL once it has been answered */
     struct disk *disk;
     struct shared_fd *dir;
     struct pack_name name;

@@ -64,7 +64,7 @@ int body_note_read(struct disk *disk, struct slice key, const struct place *plac
 
 struct read_job {
     struct job job;
-    struct request *request; /* NULL: it has been answered */
+    struct request *request; /* the request to answer; NULL once it has been answered */
     struct disk *disk;
     struct shared_fd *dir;
     struct pack_name name;
@@ -214,7 +214,7 @@ struct inspection {
     bool verifies, skims;
     uint32_t offset;
     struct attempt index_reads;
-    struct index_page page; /* holds the keys */
+    struct index_page page; /* index rows that hold the keys of the bodies to read */
     struct {
         struct place place;
         struct slice key;

@@ -1,4 +1,4 @@
-/* packs_report: the state of a node's disks. */
+/* packs_report: builds the report on the state, space and errors of a node's disks. */
 #include <stdio.h>
 
 #include "io/disks/packs.h"

@@ -19,15 +19,20 @@
 
 enum {
     PATROL_PACKS = 256,
-    FULL_BYTES = 1 << 30, /* after an upgrade, the newest packs are read and the others skimmed */
-    EDIT_PATIENCE_MS = 60000, /* a program that writes to a pack may not have finished */
+    /* After an upgrade, this much of the newest packs is read back; the others are only checked for
+     * holes. */
+    FULL_BYTES = 1 << 30,
+    /* Delay before reading back a pack that another program may still be writing. */
+    EDIT_PATIENCE_MS = 60000,
 };
 
 struct patrol {
     struct job job;
     struct disk *disk;
     struct shared_fd *dir;
-    bool adopts; /* it fsyncs one pack, whose stamp is then adopted */
+    /* True if the job fsyncs one pack, whose inode, size and ctime are then recorded as
+     * expected. */
+    bool adopts;
     int status;
     size_t count;
     struct {

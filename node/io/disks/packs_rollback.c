@@ -24,7 +24,7 @@
 #include "io/recovery/quarantine.h"
 #include "io/store/stores.h"
 
-enum { REMOVED_ROWS_MAX = 16384 /* in one tick */ };
+enum { REMOVED_ROWS_MAX = 16384 /* index rows removed per tick */ };
 
 static const uint8_t state_key = ROW_ROLLBACK;
 

@@ -15,9 +15,10 @@ enum {
     PASS_S = 28 * DAY_S,
     BYTES_PER_S_MIN = 1 << 20,
     SAVE_MS = 60000,
-    CREDIT_S_MAX = 10,      /* a pass that was held up does not catch up at once */
-    CONTENDED_MS_MAX = 250, /* per tick */
-    CATCH_UP_MAX = 4,       /* times the normal rate, for a pass that is late */
+    /* Most seconds of unused read rate that a delayed scrub may make up at once. */
+    CREDIT_S_MAX = 10,
+    CONTENDED_MS_MAX = 250, /* time per tick for which the scrub may compete with other requests */
+    CATCH_UP_MAX = 4,       /* highest multiple of the normal rate, for a pass that is late */
 };
 
 static void pass_begin(struct disk *disk)

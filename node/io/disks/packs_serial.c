@@ -22,9 +22,10 @@ enum {
     SERIAL_SYNC_MS = 1000,
     SERIAL_STUCK_MS = 5000, /* no commit waits for a disk that takes longer to write the file */
     SERIAL_KEY_SIZE = 5,
-    EMPTY_SERIAL = 1, /* of a disk that has had no body; every index has reached it */
-    /* The first step of each process. Another copy of the data directory may have counted a little
-     * beyond the file, and must still find the file ahead after this process has added a body. */
+    EMPTY_SERIAL = 1, /* serial of a disk that has had no body; every index has reached it */
+    /* The first increment of the serial in each process. Another copy of the data directory may
+     * have counted a little beyond the file, and must still find the file ahead after this process
+     * has added a body. */
     FIRST_STEP = 1 << 24
 };
 
@@ -33,7 +34,7 @@ struct serial_job {
     struct disk *disk;
     struct shared_fd *dir;
     uint64_t serial;
-    uint64_t generation; /* of the sync that has made `serial` durable */
+    uint64_t generation; /* number of the store sync that has made `serial` durable */
     uint8_t bytes[DISK_SERIAL_SIZE];
     bool syncs, is_new;
     int status;

@@ -3,7 +3,8 @@
 #include "core/members/disk_usage.h"
 #include "io/disks/packs.h"
 
-enum { MARGIN_SHARE = 100 }; /* background work stops this far before snapshots expire */
+/* Background writes stop 1/100 of the size before snapshots would expire early. */
+enum { MARGIN_SHARE = 100 };
 
 struct pool_space disk_space_usable(const struct disk *disk)
 {

@@ -24,25 +24,29 @@
 #include "io/disks/write_health.h"
 
 enum {
-    GIVE_UP_PROBES = 600,    /* probe intervals after which an absent disk has failed */
-    STALLED_MS = 1000,       /* a disk that takes longer for one job is not waited for */
-    HUNG_MS = 30000,         /* and after this time it is absent */
-    HUNG_SYNC_MS = 300000,   /* the same for fsyncs and chores, which may be large */
-    BODY_SYNC_MS = 25000,    /* an unsynced body is fsynced after this time */
-    PROBE_WAIT_MS = 4000,    /* for a write that has no other disk */
-    INLINE_SLOW_MS = 10,     /* after a call this slow, the loop leaves such calls to the threads */
-    BACKGROUND_SHARE = 20,   /* background writes leave this share of a disk free */
-    CORRUPT_LINES_MAX = 20,  /* a dying disk must not flood the log */
-    DISK_READS_MAX = 256,    /* queued on one disk; a quarter of them for background work */
-    DISK_WRITES_MAX = 32,    /* the same, with an eighth */
-    STAGES_WAITING_MAX = 512 /* for each priority, before a disk is chosen */
+    GIVE_UP_PROBES = 600,  /* probe intervals after which an absent disk has failed */
+    STALLED_MS = 1000,     /* a disk whose job runs longer is stalled, and is not waited for */
+    HUNG_MS = 30000,       /* a disk whose read or write runs longer counts as absent */
+    HUNG_SYNC_MS = 300000, /* like HUNG_MS, for fsyncs and maintenance jobs, which may be large */
+    BODY_SYNC_MS = 25000,  /* an unsynced body is fsynced after this time */
+    /* How long a write with no other disk waits for an offline disk's probe. */
+    PROBE_WAIT_MS = 4000,
+    /* After an I/O call this slow, the event loop leaves such calls to threads. */
+    INLINE_SLOW_MS = 10,
+    BACKGROUND_SHARE = 20, /* background writes leave 1/20 of a disk free */
+    /* Limits log lines about corrupt bodies, so that a dying disk does not flood the log. */
+    CORRUPT_LINES_MAX = 20,
+    DISK_READS_MAX = 256,    /* queued reads per disk; background reads may use a quarter */
+    DISK_WRITES_MAX = 32,    /* queued writes per disk; background writes may use an eighth */
+    STAGES_WAITING_MAX = 512 /* writes of each priority that may wait for a disk to be chosen */
 };
 
 #define DISK_WAS_REPLACED "another disk has taken its path"
 
 /* The state and location of one body, which is the data of a chunk in a pack file. */
 struct place {
-    enum { PLACE_NONE, PLACE_MISSING, PLACE_BAD, PLACE_GOOD } state; /* BAD: missing, but located */
+    /* PLACE_BAD: the body is unreadable and listed as missing, but keeps its location. */
+    enum { PLACE_NONE, PLACE_MISSING, PLACE_BAD, PLACE_GOOD } state;
     uint32_t disk, pack, offset, size;
 };
 
@@ -61,18 +65,19 @@ static inline bool place_same(const struct place *a, const struct place *b)
 struct shared_fd {
     struct job job;
     unsigned refs;
-    int fd; /* -1: a pack that is not created yet, or a directory that is only read by its path */
+    /* -1 for a pack that is not created yet, or a directory that is only read by its path. */
+    int fd;
     char path[];
 };
 
 struct freed_range {
     struct pack_range range;
-    uint64_t generation; /* of the sync that makes the freeing commit durable */
+    uint64_t generation; /* number of the store sync that makes the freeing commit durable */
 };
 
 enum pack_state {
-    PACK_OPEN,       /* takes new bodies */
-    PACK_SEALED,     /* takes none, and waits for its last fsync */
+    PACK_OPEN,       /* the pack takes new bodies */
+    PACK_SEALED,     /* the pack takes no more bodies, and waits for its last fsync */
     PACK_UNVERIFIED, /* after a crash or an error: the bodies from `synced` on must be read back */
     PACK_STABLE
 };
@@ -80,87 +85,110 @@ enum pack_state {
 /* Why a pack's file may lack bodies that the index locates in it. The greater value prevails. */
 enum pack_doubt {
     DOUBT_NONE,
-    DOUBT_EDITED,    /* another program has written to the file while the disk was in use */
-    DOUBT_UNSTAMPED, /* a release without stamps has written it, and left it complete */
-    DOUBT_UNKNOWN,   /* after a crash, a repair, or a revalidation that was cut short */
-    DOUBT_REPLACED   /* it is gone, shorter or another file, or changed while the disk was away */
+    DOUBT_EDITED, /* another program has written to the file while the disk was in use */
+    /* Written, and left complete, by a release that stored no inode, size and ctime. */
+    DOUBT_UNSTAMPED,
+    /* The file's state is unknown after a crash, a repair or an interrupted read-back. */
+    DOUBT_UNKNOWN,
+    DOUBT_REPLACED /* the file is gone, shorter or replaced, or changed while the disk was away */
 };
 
-/* The expected and the observed stamps of a pack file, by which a job detects outside changes. */
+/* The expected and the observed stamps (inode, size, ctime) of a pack file, by which a job detects
+ * outside changes. */
 struct pack_watch {
     struct pack_stamp known;
-    struct pack_stamp before, after; /* the job fills these in; `after` only if it changes it */
+    /* The file's inode, size and ctime before and after the job, which sets `after` only if it
+     * changes the file. */
+    struct pack_stamp before, after;
     unsigned changes, adoptions;
-    bool is_alone; /* no change by the node was under way when the job began */
+    bool is_alone; /* true if the node was not writing or punching the file when the job began */
 };
 
 struct pack {
     struct disk *disk;
     uint32_t number;
     enum pack_state state;
-    uint32_t bodies, bad; /* in the index; `bad` is a part of `bodies` */
+    uint32_t bodies, bad; /* indexed bodies in the pack, and how many of them are unreadable */
     uint64_t bytes;
-    uint32_t synced, written, end; /* offsets: fsynced <= handed to the kernel <= given out */
-    uint32_t flush_upto;           /* `written` when the last flush began */
+    /* File offsets up to which data is fsynced, written, and allocated. */
+    uint32_t synced, written, end;
+    /* Offset that the last flush must fsync: `written` when it began. */
+    uint32_t flush_upto;
     uint32_t verify_from;
-    bool lost_writes; /* since the node started, writes from `synced` on may have been lost */
-    bool is_own;      /* this process has created the file, so the index knows all of it */
-    bool has_tail;    /* the index does not know where it ends, and it has not been swept since */
-    bool must_search; /* its gaps may hold bodies that the index has lost */
-    bool must_sweep;  /* its gaps may hold data that `freed` does not list */
-    bool tidying;     /* a chore runs on it */
+    bool lost_writes; /* true if writes beyond `synced` may have been lost since the node started */
+    bool is_own;      /* true if this process created the file, so the index knows all of it */
+    /* True if the file may extend beyond what the index knows, and its gaps have not been punched
+     * since. */
+    bool has_tail;
+    /* True if gaps between indexed bodies may hold bodies that the index has lost. */
+    bool must_search;
+    /* True if all gaps must be punched, as they may hold data that `freed` does not list. */
+    bool must_sweep;
+    bool tidying; /* true while a job of packs_tidy.c punches, searches or unlinks the file */
     uint64_t sweep_generation, unsynced_since_ms;
-    unsigned tickets, writes, jobs; /* `jobs`: fsyncs and inspections */
-    struct shared_fd *file;         /* while it is open or sealed */
+    /* Numbers of staged but uncommitted bodies, of running writes, and of running fsyncs and
+     * read-backs. */
+    unsigned tickets, writes, jobs;
+    struct shared_fd *file; /* the file's descriptor, while the pack is open or sealed */
     struct freed_range *freed;
     size_t freed_count, freed_capacity;
-    struct list waiting;                   /* requests that wait for an fsync or the verification */
-    struct list unstable, untidy, doubted; /* in the disk's lists */
+    struct list waiting; /* requests that wait for an fsync or the verification */
+    /* Links in the disk's lists of the same names; `untidy` is also the link in disk->kept. */
+    struct list unstable, untidy, doubted;
 
-    struct pack_stamp stamp; /* as the node has left the file */
+    struct pack_stamp stamp; /* inode, size and ctime after the node's last change of the file */
     unsigned changes;        /* counts the writes and punches that have begun */
-    unsigned adoptions;      /* counts the stamps that revalidations have taken over */
-    bool is_compared;        /* with its stamp, since the disk came online */
+    unsigned adoptions;      /* how often a revalidation has replaced `stamp` with the file's own */
+    /* True if the file was compared with `stamp` since the disk came online. */
+    bool is_compared;
     enum pack_doubt doubt;
     struct {
         enum { REVALIDATION_WAITING, REVALIDATION_STAMPING, REVALIDATION_READING } state;
-        uint32_t next; /* the offset to read from */
+        uint32_t next; /* file offset at which the read-back continues */
         uint64_t since_ms;
         bool skims;
     } revalidation;
 };
 
 struct scrub {
-    uint32_t pack, offset, end_pack; /* the cursor; no pass is running if end_pack is 0 */
+    /* The scrub's position, and the pack number at which the pass ends; end_pack is 0 if no pass
+     * runs. */
+    uint32_t pack, offset, end_pack;
     uint64_t done_bytes;
     int64_t started_s, ended_s;
-    int64_t credit; /* bytes that it may read now */
+    int64_t credit; /* rate limit: bytes that the scrub may read now */
     uint64_t saved_ms;
     uint64_t read_began_ms;
-    uint64_t contended_ms; /* in this tick, its reads have competed with other requests so long */
-    unsigned pass;         /* changes when the cursor is reset */
+    /* Time in this tick for which scrub reads have competed with other requests. */
+    uint64_t contended_ms;
+    unsigned pass; /* changes whenever the scrub's position is reset */
     bool asked;
 };
 
 struct drain {
     enum { DRAIN_OFF, DRAIN_ON, DRAIN_PAUSED /* until the next tick */, DRAIN_DONE } state;
-    struct place next; /* the cursor of this pass */
+    struct place next; /* position on the disk at which this pass continues */
     unsigned moving;
-    int error;       /* of the last body that could not be moved */
-    bool is_implied; /* by dropping the --disk option, so it ends if the option returns */
+    int error; /* negative errno of the last body that could not be moved */
+    /* True if removing the --disk option began the drain, which ends if the option returns. */
+    bool is_implied;
 };
 
 /* The stages of a disk's serial number, from the index to the disk's file; see packs_serial.c. */
 struct disk_serial {
-    uint64_t committed, syncing, durable; /* in the index */
-    uint64_t written, synced;             /* in the file; 0: it is missing */
+    /* The serial in the index: as committed, as covered by the running sync, and as durable. */
+    uint64_t committed, syncing, durable;
+    /* The serial in the disk's SERIAL file: as written, and as fsynced; 0: the file is missing. */
+    uint64_t written, synced;
     uint64_t next_sync_ms, retry_ms;
-    /* The oldest and the newest sync of the store whose commits wait for the file; 0: none. */
+    /* Numbers of the oldest and newest store sync whose commits wait for the SERIAL file; 0:
+     * none. */
     uint64_t first_awaited, last_awaited;
-    bool has_grown; /* since the disk came online */
+    bool has_grown; /* true if the serial was raised since the disk came online */
 };
 
-/* The handling of an index that is older than the disks (packs_rollback.c). These are stored. */
+/* The stages of handling an index that is older than the disks (packs_rollback.c). The values are
+ * stored on disk. */
 enum rollback_state {
     ROLLBACK_NONE,
     ROLLBACK_POSSIBLE,
@@ -174,72 +202,80 @@ enum disk_lane { LANE_READ, LANE_WRITE, LANE_SYNC, LANE_CHORE, LANE_SERIAL, DISK
 
 /* What a disk can do now, from worst to best. disk_state() derives the reported state from it. */
 enum disk_health {
-    HEALTH_UNREADABLE, /* offline: not in its place, hung, drained, or not probed yet */
-    HEALTH_READ_ONLY,  /* offline, but read by its path: writes fail, or it is dropped */
-    HEALTH_SUSPECT,    /* online; a job has failed, so the next probe also tests a write */
-    HEALTH_GOOD        /* online */
+    HEALTH_UNREADABLE, /* offline: the disk is not at its path, hung, drained, or not probed yet */
+    /* Offline, but read by its path: writes fail, or no --disk option names it. */
+    HEALTH_READ_ONLY,
+    HEALTH_SUSPECT, /* online; a job has failed, so the next probe also tests a write */
+    HEALTH_GOOD     /* online and working */
 };
 
 /* How the --disk options relate to a disk. */
 enum disk_option {
-    OPTION_NONE,     /* none names its path */
-    OPTION_REPLACED, /* another disk has taken its path */
-    OPTION_FRESH,    /* one names a path that has had no disk, so an empty directory is a new one */
-    OPTION_KNOWN     /* one names its path; for DATA_DISK, also if there are no options */
+    OPTION_NONE,     /* no option names the disk's path */
+    OPTION_REPLACED, /* another disk has taken the disk's path */
+    /* An option names a path that has had no disk, so an empty directory is a new disk. */
+    OPTION_FRESH,
+    /* An option names the disk's path; for DATA_DISK, also if there are no options. */
+    OPTION_KNOWN
 };
 
 /* The kinds of a disk's background jobs. Different kinds run at the same time. */
 enum disk_work {
-    WORK_PROBE,        /* checks the directory */
+    WORK_PROBE,        /* checks that the disk's directory is present and works */
     WORK_SYNC,         /* fsyncs a pack, or verifies its tail */
-    WORK_TIDY,         /* a chore of packs_tidy.c */
-    WORK_PATROL,       /* compares stamps */
-    WORK_REVALIDATION, /* stamps or reads a pack that is in doubt */
+    WORK_TIDY,         /* frees space, or searches for unindexed bodies (packs_tidy.c) */
+    WORK_PATROL,       /* checks the inode, size and ctime of packs for outside changes */
+    WORK_REVALIDATION, /* fsyncs or reads back a pack whose file may have changed */
     WORK_SCRUB,
     WORK_SERIAL /* writes the file SERIAL */
 };
 
 struct disk {
     struct packs *packs;
-    unsigned slot;   /* its index in packs->disks */
-    uint32_t number; /* 0: a path that has no DISK file yet */
+    unsigned slot;   /* index of this disk in packs->disks */
+    uint32_t number; /* the number in the disk's DISK file; 0 if it has no such file yet */
     char *path;
     enum disk_option option;
-    bool unsaved; /* its row could not be written */
+    bool unsaved; /* true if the disk's row has yet to be written to the index */
 
     enum disk_health health;
-    struct shared_fd *dir; /* while it is online */
+    struct shared_fd *dir; /* descriptor of the disk's directory; NULL while the disk is offline */
     unsigned work;         /* a bit for each enum disk_work that is running */
-    bool must_list;        /* its directory may hold packs that the index does not know */
-    bool paused;           /* background work has failed, and goes on at the next tick */
+    bool must_list;        /* true if the directory may hold packs that the index does not know */
+    bool paused;           /* true if background work has failed, and resumes at the next tick */
     int tidy_error;
-    struct attempt tidy_reads; /* of the gaps of a pack */
-    uint64_t tidy_generation;  /* the oldest among the ranges of the running chore */
+    struct attempt tidy_reads; /* non-blocking index reads that find the gaps of a pack */
+    uint64_t tidy_generation;  /* oldest freed_range.generation of the ranges being punched */
     size_t tickets;
     bool can_read_cached, cannot_punch, frees_whole_extents, writes_slowly;
     struct write_health write_health;
-    bool syncs_each_write; /* see the invariants */
-    uint64_t device;       /* identifies the file system whose space it uses */
+    /* True after a write error: each body is fsynced before it is accepted, until an fsync succeeds
+     * while the disk is no longer failing. */
+    bool syncs_each_write;
+    uint64_t device; /* identifies the file system whose space the disk uses */
     uint64_t inode, absent_since_ms;
-    uint64_t cached_reads_from_ms; /* one has blocked the loop, so none is tried until then */
+    /* The event loop tries no page-cache read before this time, because one has blocked it. */
+    uint64_t cached_reads_from_ms;
     struct disk_space space;
-    uint64_t writing_bytes; /* of the writes that `space` does not show yet */
+    uint64_t writing_bytes; /* bytes of running writes, which `space` does not include yet */
     enum disk_state reported;
     char problem[sizeof((struct disk_report *)0)->problem];
 
     struct lane *lanes[DISK_LANES];
-    struct list reads, writes; /* requests that have a job */
-    struct pack **table;       /* sorted by number */
+    struct list reads, writes; /* read and write requests that have a job on this disk */
+    struct pack **table;       /* the disk's packs, sorted by number */
     size_t pack_count, pack_capacity;
     uint32_t next_pack;
     struct pack *open;
-    struct list unstable, untidy, kept; /* packs; for the last ones see pack_is_kept() */
-    struct list doubted;                /* packs, the latest first */
+    /* Packs that are not PACK_STABLE, that wait for packs_tidy.c, and that pack_is_kept()
+     * protects. */
+    struct list unstable, untidy, kept;
+    struct list doubted; /* packs whose files may have changed, the latest first */
     uint64_t bodies, bad, bytes, corrupt, outdated;
-    uint64_t revalidated_bytes; /* since the node started */
+    uint64_t revalidated_bytes; /* bytes read back from suspect packs since the node started */
     struct {
-        uint32_t below; /* the next one compares the packs with lower numbers */
-        bool hurries;   /* the first round does not wait for ticks */
+        uint32_t below; /* the next check for outside changes covers packs below this number */
+        bool hurries;   /* true in the first round of checks, which does not wait for ticks */
     } patrol;
     struct scrub scrub;
     struct drain drain;
@@ -268,18 +304,21 @@ struct request {
     struct packs *packs;
     enum body_call_kind kind;
     unsigned flags;
-    struct blob *key, *body; /* `body` holds `bytes` */
+    struct blob *key, *body; /* the chunk's key, and the buffer that holds `bytes` */
     struct slice bytes;
-    struct pack_range part; /* of the body, for a load; size 0: all of it, verified */
-    size_t limit;           /* of a list */
+    /* Byte range of the body to load; size 0: all of it, with verification. */
+    struct pack_range part;
+    size_t limit; /* most keys that BODY_LIST_MISSING returns */
     struct resume resume;
-    void (*done)(struct request *request, int status); /* NULL: the core is answered */
+    /* Completion callback; NULL: the result goes to the core. */
+    void (*done)(struct request *request, int status);
     struct attempt index_reads;
-    struct request **job_link; /* where its job points to it; see request_detach() */
-    struct place place;        /* that it reads, or has been written to */
-    struct place source;       /* of a drain */
+    /* The job's pointer to this request, which request_detach() clears. */
+    struct request **job_link;
+    struct place place;  /* location that the body is read from, or was written to */
+    struct place source; /* for a drain, the body's location on the disk being emptied */
     uint64_t ticket;
-    uint64_t tried; /* a bit for each slot whose disk has refused the write */
+    uint64_t tried; /* a bit for each disk, by its slot, that has refused the write */
     bool saw_full, saw_short, has_probed, uses_reserve;
 };
 
@@ -289,43 +328,52 @@ struct packs {
     enum {
         PACKS_STARTING,
         PACKS_REPAIRING,
-        PACKS_IDLE /* see packs_allow() */,
+        PACKS_IDLE /* until packs_allow() */,
         PACKS_ACTIVE,
         PACKS_CLOSED
     } state;
-    struct disk *disks[DISKS_MAX]; /* the first one is DATA_DISK */
+    struct disk *disks[DISKS_MAX]; /* all disks; the first is the data directory (DATA_DISK) */
     size_t disk_count;
-    struct disk_label label; /* of this node's disks, without a number */
-    bool quarantine;         /* aside-DATE exists */
-    bool history_is_off;     /* as of the last BODY_DRAIN, so drains have no snapshots to spare */
-    struct request *drain_step; /* answered when the moves that it began have ended */
+    struct disk_label label; /* template for this node's DISK files, without a disk number */
+    bool quarantine;         /* true if a quarantine directory (aside-DATE) exists */
+    /* True if snapshots were off at the last BODY_DRAIN, so drains need not leave space for
+     * them. */
+    bool history_is_off;
+    /* The running BODY_DRAIN request, answered when its moves of bodies have ended. */
+    struct request *drain_step;
     unsigned drain_step_open;
-    bool was_repaired; /* at this start */
+    bool was_repaired; /* true if the database was repaired at this start */
     enum index_standing standing;
     struct {
         enum rollback_state state;
-        bool unsaved;    /* the state, or a disk's serial */
-        bool has_found;  /* an unknown body, in a pack that `has_tail` */
-        bool is_certain; /* a disk or a member has shown it, before or since the start */
-        enum { NOTICE_NOT_DUE, NOTICE_DUE, NOTICE_SHOWN } loss_notice; /* for the core to record */
-        bool is_reported;     /* by a member, to this process */
-        bool is_lossy;        /* see packs_set_recovery_lossy() */
-        struct attempt reads; /* of the rows that are to be removed */
+        bool unsaved;   /* true if the rollback state or a disk's serial has yet to be stored */
+        bool has_found; /* true if an unindexed body was found in a pack with `has_tail` */
+        /* True if a disk or a member has proven the rollback, in this run or an earlier one. */
+        bool is_certain;
+        /* Whether the core has yet to be notified of a data loss to record. */
+        enum { NOTICE_NOT_DUE, NOTICE_DUE, NOTICE_SHOWN } loss_notice;
+        bool is_reported; /* true if a member has reported the rollback to this process */
+        /* True if the recovery may have missed heads, so unindexed bodies stay; see
+         * packs_set_recovery_lossy(). */
+        bool is_lossy;
+        /* non-blocking reads of the ROW_UNKNOWN rows that are to be removed. */
+        struct attempt reads;
     } rollback;
     struct mount_notes mounts;
     struct prng prng;
     uint32_t probe_interval_ms;
     int64_t wall_s;
     uint64_t reserve, opened_ms, ticked_ms;
-    uint64_t generation, durable; /* of the next sync of the store, and of the last finished one */
-    uint64_t missing;             /* rows in the list of missing bodies */
+    /* Numbers of the store's next sync, and of its last finished one. */
+    uint64_t generation, durable;
+    uint64_t missing; /* rows in the list of missing bodies */
     uint64_t scrubbed, replaced, adopted, last_ticket;
     struct map tickets;   /* ticket -> struct staged */
-    struct list listings; /* requests BODY_LIST_MISSING that wait for a search */
+    struct list listings; /* BODY_LIST_MISSING requests that wait for a search of the disks */
     struct list lookups;  /* loads and checks that wait for their row of the index */
     struct list stages[JOB_PRIORITIES];
     size_t stage_count[JOB_PRIORITIES];
-    int refusal; /* why the node must not start */
+    int refusal; /* negative errno if the node must not start; see `refusal_text` */
     char refusal_text[700];
 };
 

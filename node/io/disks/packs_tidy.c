@@ -14,7 +14,7 @@
 enum { PUNCHES_MAX = 256, PAGE_ROWS = 8192 };
 
 struct finding {
-    struct blob *key; /* NULL for CHORE_LIST */
+    struct blob *key; /* key of the body that was found; NULL for CHORE_LIST */
     struct place place;
 };
 
@@ -22,13 +22,15 @@ struct chore {
     struct job job;
     enum chore_kind { CHORE_PUNCH, CHORE_UNLINK, CHORE_SEARCH, CHORE_LIST } kind;
     struct disk *disk;
-    struct pack *pack; /* NULL for CHORE_LIST */
+    struct pack *pack; /* the pack to work on; NULL for CHORE_LIST */
     struct shared_fd *dir;
     struct pack_name name;
-    bool syncs; /* an unstable pack is swept after a crash, so it needs no fsync here */
+    /* True if the punches are fsynced. An unstable pack needs no fsync, since all its gaps are
+     * punched after a crash. */
+    bool syncs;
     struct buf ranges, findings;
-    struct attempt index_reads; /* of the findings */
-    struct pack_watch watch;    /* for CHORE_PUNCH */
+    struct attempt index_reads; /* non-blocking index lookups of the bodies that were found */
+    struct pack_watch watch;    /* detects outside changes of the file during CHORE_PUNCH */
     bool has_opened;
     int status;
 };

@@ -16,33 +16,36 @@
 #endif
 
 enum {
-    SMALL_PACK_SIZE = 32 << 20, /* without holes, only whole packs give space back */
-    FAILING_SHARE = 16          /* a failing disk is drawn so many times less often */
+    /* Pack size if holes cannot be punched, since only whole packs then free space. */
+    SMALL_PACK_SIZE = 32 << 20,
+    FAILING_SHARE = 16 /* a failing disk is chosen for writes this many times less often */
 };
 
 struct staged {
     struct pack *pack;
     struct place place;
     uint32_t span;
-    bool is_awaited; /* its writer waits until it is durable */
+    bool is_awaited; /* true if the body's writer waits until it is durable */
 };
 
 struct write_job {
     struct job job;
-    struct request *request; /* NULL: it has gone elsewhere */
+    /* The write request; NULL if it was detached, as for a retry on another disk. */
+    struct request *request;
     struct staged staged;
     struct shared_fd *dir, *file;
     struct pack_name name;
     struct blob *key, *body;
     struct slice bytes;
     uint64_t reserve;
-    bool leaves_share; /* of the disk free, for clients */
+    bool leaves_share; /* true if the write must leave a share of the disk free for clients */
     bool ends_extent;
     struct pack_watch watch;
 
     int status;
-    bool refused, cannot_punch; /* refused: nothing was written */
-    bool is_full;               /* the file system had no free space for it */
+    /* Whether nothing was written, and whether the disk cannot punch holes. */
+    bool refused, cannot_punch;
+    bool is_full; /* true if the file system had no free space for the body */
     struct disk_space space;
     uint64_t took_ms;
 };

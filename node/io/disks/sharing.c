@@ -1,4 +1,5 @@
-/* sharing: the rows, after a prefix of 16 bytes 0xff and one for the kind:
+/* sharing: see sharing.h. The rows about shared bodies, after a prefix of 16 bytes 0xff and one for
+ * the kind:
  *
  *   ROW_ALIAS, key                -> the origin
  *   ROW_HOLDER, origin, 0, key    -> the key
@@ -12,7 +13,8 @@
 
 enum { PREFIX_SIZE = 16, ROW_ALIAS = 'a', ROW_HOLDER = 'h', ROW_ORIGIN = 'o' };
 enum { HOLDERS_COUNTED = 1 << 16 };
-enum { HOLDERS_TRIED = 256 }; /* in the search for a live one */
+/* Sharing keys that are examined to find a chunk that is not deleted. */
+enum { HOLDERS_TRIED = 256 };
 
 static struct buf row_key(uint8_t kind, struct slice key)
 {

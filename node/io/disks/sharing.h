@@ -11,8 +11,8 @@
 
 struct sharing {
     struct toystore_store *store;
-    enum toystore_space space; /* of its rows */
-    bool in_use;               /* false: there are no rows */
+    enum toystore_space space; /* key space that holds the rows about shared bodies */
+    bool in_use;               /* false if the store has no rows about shared bodies */
 };
 
 void sharing_open(struct sharing *sharing, struct toystore_store *store, enum toystore_space space);
@@ -21,8 +21,8 @@ void sharing_open(struct sharing *sharing, struct toystore_store *store, enum to
  * origin that has been removed, while others still share its body. */
 struct blob *sharing_resolve(const struct sharing *sharing, struct slice key);
 
-/* Returns a key whose head has the body that the store knows as `stored`. Prefers a chunk that has
- * not been deleted, because the loss of a chunk that only snapshots keep is not reported. */
+/* Returns the key of a chunk that uses the body stored under the key `stored`. Prefers a chunk that
+ * has not been deleted, because the loss of a chunk that only snapshots keep is not reported. */
 struct blob *sharing_holder(const struct sharing *sharing, struct slice stored);
 
 /* Returns true if the change concerns a shared body. */

@@ -19,12 +19,13 @@ struct lane {
     /* No condition variable: glibc before 2.41 can lose a signal, and none would follow it. */
     sem_t has_job;
     unsigned thread_count, threads_max;
-    unsigned idle_threads; /* that wait for `has_job` */
-    bool is_waking;        /* one of them has been woken, and has not run yet */
+    unsigned idle_threads; /* threads that wait for `has_job` */
+    bool is_waking;        /* true if an idle thread has been woken, and has not run yet */
     bool is_bulk;
-    size_t unfinished;   /* queued or running */
-    size_t jobs;         /* also counts those in workers->ended; the loop's own */
-    pthread_t threads[]; /* threads_max */
+    size_t unfinished; /* jobs that are queued or running */
+    /* Unfinished jobs, plus those in workers->ended; only for the event loop. */
+    size_t jobs;
+    pthread_t threads[]; /* has `threads_max` elements */
 };
 
 struct workers {
@@ -32,7 +33,7 @@ struct workers {
     pthread_mutex_t mutex;
     pthread_cond_t job_ended;
     struct list lanes, ended;
-    size_t jobs; /* of all lanes; the loop's own */
+    size_t jobs; /* sum of `jobs` over all lanes; only for the event loop */
     enum { WORKERS_RUNNING, WORKERS_STOPPING, WORKERS_STOPPED } state;
 };
 

@@ -20,7 +20,7 @@ enum job_priority { JOB_CLIENT, JOB_BACKGROUND, JOB_PRIORITIES };
 struct job {
     void (*run)(struct job *job);
     void (*done)(struct job *job);
-    bool cancelled; /* for `done`: `run` was not called */
+    bool cancelled; /* true if `done` is called without `run`, because the job was cancelled */
     struct list link;
     struct lane *lane;
     uint64_t started_ms;
@@ -38,7 +38,7 @@ void workers_stop(struct workers *workers);
 void workers_free(struct workers *workers);
 
 struct lane *lane_new(struct workers *workers, unsigned threads_max);
-/* Like lane_new(), for jobs that keep a CPU busy. Its threads let other threads go first. */
+/* Like lane_new(), for jobs that keep a CPU busy. Its threads have a lower scheduling priority. */
 struct lane *lane_new_bulk(struct workers *workers, unsigned threads_max);
 void lane_submit(struct lane *lane, struct job *job, enum job_priority priority);
 /* Cancels the lane's jobs that have not started. Their `done` is still called. */

@@ -6,7 +6,8 @@
 
 #include "base/base.h"
 
-enum { RECOVERY_TICKS = 20 }; /* without an error, until a failing device counts as working */
+/* Ticks without an error after which a failing device counts as working. */
+enum { RECOVERY_TICKS = 20 };
 
 struct write_health {
     int error;       /* the latest negative errno while the device is failing; otherwise 0 */

@@ -10,9 +10,11 @@
 
 enum {
     VECTOR_MAX = 256,
-    TRUSTED_SIZE_MAX = 2 << 20, /* memory is reserved on a frame's word up to this size */
-    BEHIND_SIZE = 4096,         /* read beyond a large frame, for its end and the next one's size */
-    SEAL_SIZE = 128 << 10       /* encrypted at a time, while the peer decrypts the part before */
+    TRUSTED_SIZE_MAX = 2 << 20, /* most bytes that are allocated for a frame's announced size */
+    /* Extra bytes read after a large frame's data, for its end and the next frame's size. */
+    BEHIND_SIZE = 4096,
+    /* Bytes encrypted at a time, while the peer decrypts the previous part. */
+    SEAL_SIZE = 128 << 10
 };
 
 /* ---- receiving ---- */

@@ -9,7 +9,8 @@
 #include "secret/guard.h"
 #include "wire/frame.h"
 
-/* The first `size` bytes of a blob: a shared one, or one in which small pieces are gathered. */
+/* A part of the output: the first `size` bytes of a shared blob, or of one that gathers small
+ * writes. */
 struct piece {
     struct blob *blob;
     size_t size;
@@ -19,33 +20,34 @@ struct piece {
 struct pieces {
     struct piece *items;
     size_t count, capacity;
-    size_t bytes; /* not sent yet */
+    size_t bytes; /* queued bytes that are not sent yet */
 };
 
 enum stream_failure {
     STREAM_WORKS,
-    STREAM_ENDED,      /* the peer has closed it, or it broke */
+    STREAM_ENDED,      /* the peer has closed the connection, or it broke */
     STREAM_UNTRUSTED,  /* TLS has failed */
-    STREAM_TOO_LARGE,  /* a frame */
-    STREAM_SPEAKS_TLS, /* the peer does, and this side does not */
+    STREAM_TOO_LARGE,  /* a received frame exceeds the size limit */
+    STREAM_SPEAKS_TLS, /* the peer uses TLS, and this side does not */
     STREAM_GARBAGE
 };
 
 struct stream {
-    int fd;          /* -1: not connected yet */
-    struct tls *tls; /* NULL: plaintext */
+    int fd;          /* the socket; -1 if not connected yet */
+    struct tls *tls; /* TLS state; NULL for a plaintext connection */
     enum stream_failure failure;
 
     struct buf in; /* the start of a frame whose end has not arrived */
     struct frame_scanner scanner;
-    struct fifo frames; /* received, as struct blob * */
+    struct fifo frames; /* complete received frames, as struct blob * */
     size_t last_frame_size;
 
-    struct pieces out; /* only the loop drops these blobs, which other streams may share */
-    size_t out_first, out_offset; /* where the unsent bytes begin */
-    struct buf sealed;            /* TLS records, which go out before `out` */
+    /* Output queue; only the event loop releases its blobs, which other streams may share. */
+    struct pieces out;
+    size_t out_first, out_offset; /* index in `out`, and offset there, of the first unsent byte */
+    struct buf sealed;            /* encrypted TLS records, which are sent before `out` */
     size_t sealed_sent;
-    bool blocked; /* the socket took no more */
+    bool blocked; /* true if the last send found the socket's buffer full */
 };
 
 /* Reads from the socket once, and adds the complete frames to `frames`. `scratch` is working

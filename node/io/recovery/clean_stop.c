@@ -15,7 +15,7 @@
 
 struct stored {
     struct clean_stop note;
-    uint64_t checksum; /* of the note, seeded with the fingerprint of the files */
+    uint64_t checksum; /* checksum of the note, seeded with the fingerprint of the files */
 };
 
 static bool checksum_of(const char *directory, const struct clean_stop *note, uint64_t *ret)

@@ -11,7 +11,7 @@
 
 struct clean_stop {
     uint64_t next_value_file; /* no value file has this number, or a higher one */
-    uint64_t table_format;    /* no table has a later one */
+    uint64_t table_format;    /* no table file has a later format version than this */
 };
 
 /* Writes the file that lets the next start skip its checks of the database in `directory`. The

@@ -13,12 +13,13 @@ struct log_mark {
 };
 
 struct log_mark_file {
-    int fd; /* -1: closed */
+    int fd; /* descriptor of the mark's file; -1 if closed */
     uint64_t identity;
-    bool is_durable; /* some mark is; this outlasts log_mark_close() */
+    bool is_durable; /* true once some mark in the file is fsynced; log_mark_close() keeps this */
 };
 
-/* Stores the mark in the file beside the database, and leaves that open. Errors are ignored. */
+/* Stores the synced length of the write-ahead log in the file beside the database, and leaves that
+ * file open. Errors are ignored. */
 void log_mark_put(struct log_mark_file *file, const char *database, const struct log_mark *mark);
 void log_mark_close(struct log_mark_file *file);
 void log_mark_remove(const char *database);
@@ -27,13 +28,13 @@ bool log_mark_torn(const char *database);
 /* Checks the write-ahead log against the stored mark, if there is one. Returns -EUCLEAN, with the
  * log's name in `error`, if the log is missing or shorter than the mark. */
 int log_mark_check(const char *database, char *error, size_t error_size);
-/* Returns true if there is a mark, and the log passes that check. */
+/* Returns true if a synced length is stored, and the write-ahead log passes log_mark_check(). */
 bool log_mark_proves(const char *database);
 
 /* A copy of the mark at `copy` is fsynced, and does not go back in time with the database and its
  * mark. It thus shows that a restored database is older than the files beside it. */
 
-/* Stores the current mark there. Returns false if that fails. */
+/* Copies the stored synced length of the log to the file `copy`. Returns false if that fails. */
 bool log_mark_copy(const char *database, const char *copy);
 /* Replaces the mark with the copy if that is later, for log_mark_check(). Returns false if the copy
  * belongs to another database, such as the result of a repair. */

@@ -192,7 +192,7 @@ static int name_token(struct toystore_store *store, struct slice value)
 struct page {
     struct blob *items[NAMES_KEYS];
     size_t count, limit;
-    struct blob *last; /* key */
+    struct blob *last; /* key of the page's last row */
 };
 
 static bool page_full(struct page *page, struct toystore_bytes key, struct toystore_bytes item)

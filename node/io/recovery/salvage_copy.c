@@ -9,7 +9,8 @@
 
 enum {
     BATCH_SIZE = 1 << 20,
-    TOKEN_KEY_AT = 1 + 16, /* in the value of a token: behind the store's tag and the digest */
+    /* Offset of the key in a token's value: after the store's tag and the digest. */
+    TOKEN_KEY_AT = 1 + 16,
 };
 
 struct copy {
@@ -19,7 +20,7 @@ struct copy {
     struct range_walk walk;
     rocksdb_writebatch_t *batch;
     size_t batched;
-    struct buf last; /* the highest key before a hole */
+    struct buf last; /* the highest key before an unreadable range */
     int status;
 };
 

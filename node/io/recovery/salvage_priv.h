@@ -1,4 +1,4 @@
-/* salvage_priv: the state that the steps of a salvage share. */
+/* salvage_priv: the state that the steps of a database repair (a *salvage*) share. */
 #ifndef TOYSTORE_IO_RECOVERY_SALVAGE_PRIV_H
 #define TOYSTORE_IO_RECOVERY_SALVAGE_PRIV_H
 
@@ -15,7 +15,8 @@ struct bound {
 
 struct key_range {
     uint8_t family;
-    struct bound first, last; /* both included; an empty `last` is the end of the family */
+    /* Inclusive bounds; an empty `last` is the end of the column family. */
+    struct bound first, last;
 };
 
 /* What a salvage has found and done. It is saved as a checkpoint.
@@ -26,27 +27,29 @@ struct key_range {
  * | STAGE_RESCUE | the tokens, for the `holes` | is kept                |
  */
 struct salvage_plan {
-    uint64_t fingerprint; /* of the damaged database */
+    uint64_t fingerprint; /* database_fingerprint() of the corrupt database */
     enum { STAGE_CHECK, STAGE_COPY, STAGE_RESCUE } stage;
     enum {
-        SCOPE_RANGES, /* `made` has the intact tables, and no key in `ranges` at first */
-        SCOPE_ALL,    /* `made` is empty at first, and `ranges` are the families */
-        SCOPE_REBUILT /* the same, from a database with a rebuilt MANIFEST */
+        SCOPE_RANGES, /* the new database starts with the intact tables, and no key in `ranges` */
+        SCOPE_ALL,    /* the new database starts empty, and `ranges` are whole column families */
+        SCOPE_REBUILT /* like SCOPE_ALL, but copied from a database with a rebuilt MANIFEST */
     } scope;
     uint32_t at;
-    struct bound cursor; /* all keys below it are done */
-    uint64_t done_bytes; /* of keys and values, in this stage */
+    struct bound cursor; /* position of the stage: all lower keys are done */
+    uint64_t done_bytes; /* bytes of keys and values processed in this stage */
     uint32_t range_count, hole_count;
     struct key_range ranges[RANGES_MAX];
-    struct key_range holes[RANGES_MAX]; /* cover all records that a walk has missed */
+    /* Key ranges that cover all records that the copy has skipped at corrupt blocks. */
+    struct key_range holes[RANGES_MAX];
 };
 
 struct salvage {
     const struct salvage_request *request;
-    char work[PATH_MAX]; /* a copy of the damaged database, with its log repaired */
-    char made[PATH_MAX]; /* the result */
+    char work[PATH_MAX]; /* path of a copy of the corrupt database, with its log repaired */
+    char made[PATH_MAX]; /* path of the new, repaired database */
     char checkpoint[PATH_MAX];
-    char planned[PATH_MAX]; /* a file in `made`, if that is the database that the plan fills */
+    /* Path of a marker file in `made`, which exists if that is the database that `plan` fills. */
+    char planned[PATH_MAX];
     struct salvage_plan plan;
     char *error;
     size_t error_size;
@@ -61,7 +64,7 @@ static inline struct slice bound_slice(const struct bound *bound)
 struct bound bound_at_or_below(struct slice key);
 struct key_range range_around(size_t family, struct slice first, struct slice last);
 bool range_has(const struct key_range *range, struct slice key);
-/* Returns the number of the table that a message of RocksDB names, or 0. */
+/* Returns the number of the table file that a RocksDB error message names, or 0. */
 uint64_t salvage_table_named(const char *text);
 /* An iterator that stays within a range, and leaves the block cache alone. */
 struct range_walk {
@@ -69,13 +72,13 @@ struct range_walk {
     rocksdb_iterator_t *at;
     uint8_t first[BOUND_SIZE_MAX], end[BOUND_SIZE_MAX + 1];
 };
-/* Seeks to `from`, or to the start of the range if that is higher. */
+/* Opens an iterator over `range`, at `from` or at the start of the range if that is higher. */
 void range_walk_begin(struct range_walk *walk, struct rocks *rocks, const struct key_range *range,
                       struct slice from);
 struct slice range_walk_key(const struct range_walk *walk);
 struct slice range_walk_value(const struct range_walk *walk);
-/* Returns true if the walk has stopped at something unreadable. Unless `ret_table` is NULL, it gets
- * the number of the table that RocksDB blames, or 0. */
+/* Returns true if the iterator has stopped at unreadable data. Unless `ret_table` is NULL, it gets
+ * the number of the table that RocksDB's error names, or 0. */
 bool range_walk_failed(const struct range_walk *walk, uint64_t *ret_table);
 void range_walk_end(struct range_walk *walk);
 

@@ -17,7 +17,7 @@
 
 enum {
     FOOTER_SIZE = 53,
-    END_SIZE = 12, /* the version and the magic number */
+    END_SIZE = 12, /* bytes of the version and magic number that end a table */
     VERSION_AT = FOOTER_SIZE - END_SIZE,
     VERSION_SIZE = 4,
     BLOCK_TRAILER_SIZE = 5,
@@ -32,8 +32,8 @@ static const uint8_t table_end[END_SIZE] = {TABLE_FORMAT, 0,    0,    0,    0xf7
 struct footer {
     enum {
         FOOTER_OTHER,      /* intact, or beyond repair: left to RocksDB */
-        FOOTER_REPAIRABLE, /* of TABLE_FORMAT, with a corrupt end */
-        FOOTER_NEWER,      /* of a later format */
+        FOOTER_REPAIRABLE, /* the table has TABLE_FORMAT, and a corrupt end */
+        FOOTER_NEWER,      /* the table has a later format */
     } kind;
     uint32_t version;
     off_t end_at;

@@ -11,9 +11,9 @@
 #include "core/core.h"
 
 struct start_file {
-    const char *directory;   /* NULL: no start files are kept */
-    struct blob *read;       /* the newest file as read at start-up */
-    struct scan_pair *pairs; /* decoded; they point into `read` */
+    const char *directory;   /* directory of the start files; NULL if none are kept */
+    struct blob *read;       /* content of the newest start file, as read at start-up */
+    struct scan_pair *pairs; /* keys and values decoded from `read`; they point into it */
     size_t pair_count;
     struct map now; /* key -> struct blob *: the current values in the store */
     uint64_t serial;

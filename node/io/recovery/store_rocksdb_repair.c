@@ -56,7 +56,7 @@ static int derive_reference(struct rocksdb_store *self, size_t family, struct sl
 
 /* How far the scans of reconcile_value_files() are. It is saved as a checkpoint. */
 struct reconciling {
-    uint64_t database; /* its inode number, since an administrator may put another one there */
+    uint64_t database; /* inode number of the database, since an administrator may replace it */
     uint64_t family, rows;
     struct bound cursor;
 };

@@ -13,12 +13,14 @@ enum {
     DERIVED_MAX = 1024 * MIB,
     DATABASE_SHARE = 2,
     SMALL_DATABASE_BUDGET = 48 * MIB,
-    RECORD_CACHE_MAX = 64 * MIB, /* the event loop resizes and clears it */
-    MEMTABLES_MAX = 64 * MIB,    /* more would not fill before the log reaches its limit */
+    RECORD_CACHE_MAX = 64 * MIB, /* bounded because the event loop resizes and clears the cache */
+    /* Larger memtables would not fill before the log reaches its limit. */
+    MEMTABLES_MAX = 64 * MIB,
     /* An open table takes up to 32 KiB, so all of them at most twice the budget. */
     TABLES_PER_MIB = 64,
-    HTTP_DESCRIPTORS = 1024,  /* of the HTTP and S3 servers together, at most */
-    OTHER_DESCRIPTORS = 8192, /* those, 4,096 inbound connections, peers, packs and value files */
+    HTTP_DESCRIPTORS = 1024, /* most descriptors that the HTTP and S3 servers use together */
+    /* Descriptors for HTTP and S3, 4,096 inbound connections, peers, packs and value files. */
+    OTHER_DESCRIPTORS = 8192,
 };
 
 static atomic_ullong override_bytes;

@@ -7,14 +7,14 @@
 
 struct cache_sizes {
     uint64_t block_bytes;     /* RocksDB's block cache, without the blocks that open tables pin */
-    uint64_t record_bytes;    /* io/store/record_cache.h */
-    uint64_t memtables_bytes; /* of all column families together */
+    uint64_t record_bytes;    /* the LRU cache of records (io/store/record_cache.h) */
+    uint64_t memtables_bytes; /* the memtables of all column families together */
 };
 
 struct cache_budget {
     struct machine_limits limits;
-    uint64_t bytes; /* of all cache_sizes together, at most */
-    bool is_given;  /* by --cache-size */
+    uint64_t bytes; /* upper limit for all caches and memtables together */
+    bool is_given;  /* true if --cache-size has set `bytes` */
     unsigned open_tables;
 };
 

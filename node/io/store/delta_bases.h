@@ -16,19 +16,22 @@
 enum { DELTA_CHAIN_MAX = 16, DELTA_BASES_SLOTS = 1 << 15 };
 
 struct delta_bases {
-    _Atomic uint64_t written, synced;       /* numbers of batches */
-    uint64_t last_batch[DELTA_BASES_SLOTS]; /* the last one that wrote a key of the slot */
-    uint8_t chain[DELTA_BASES_SLOTS];       /* deltas since the slot's last whole value */
+    /* Numbers of the last written and the last durable batch. */
+    _Atomic uint64_t written, synced;
+    /* Per hash slot: last batch that wrote one of its keys. */
+    uint64_t last_batch[DELTA_BASES_SLOTS];
+    uint8_t chain[DELTA_BASES_SLOTS]; /* per hash slot: deltas since the last whole value */
 };
 
 /* Returns true if the key's stored record is durable, and its chain has room for another delta. */
 bool delta_bases_allow(const struct delta_bases *bases, struct slice key);
 /* Records a write or removal of the key in the batch that is being built. */
 void delta_bases_note_write(struct delta_bases *bases, struct slice key, bool is_delta);
-/* Ends that batch, after the database has taken or refused it. */
+/* Ends the batch that is being built, after the database has accepted or refused it. */
 void delta_bases_end_batch(struct delta_bases *bases);
 
-/* Returns a mark of all batches so far. Call it before a sync of the database. */
+/* Returns the number of the last written batch. Call it before a sync of the database, and pass the
+ * result to delta_bases_synced(). */
 uint64_t delta_bases_sync_begin(const struct delta_bases *bases);
 /* Records that the batches up to `mark` are durable. */
 void delta_bases_synced(struct delta_bases *bases, uint64_t mark);

@@ -4,7 +4,8 @@
 
 #include <stdlib.h>
 
-enum { WRITTEN_BYTES_MAX = 4 << 20 }; /* of keys noted in one range; then it is fetched again */
+/* Bytes of written keys tracked for one fetched range; beyond that, it is fetched again. */
+enum { WRITTEN_BYTES_MAX = 4 << 20 };
 
 static struct slice name_of(struct fetch_table *table, size_t family, struct slice key)
 {

@@ -25,55 +25,66 @@ enum fetch_kind { FETCH_ROW, FETCH_RANGE, FETCH_FILE, FETCH_AHEAD, FETCH_KINDS }
 struct fetch;
 
 struct fetch_set {
-    /* Has a thread call rocksdb_fetch_run(), after which the loop calls fetch_finish(). */
+    /* Queues the fetch for a thread, which calls rocksdb_fetch_run(). The event loop then calls
+     * fetch_finish(). */
     void (*submit)(struct fetch_set *set, struct fetch *fetch);
-    bool keeps_hits;   /* it also keeps the rows that were cached, for a write that follows */
-    bool reads_files;  /* value files in the page cache are read at once */
-    size_t unfinished; /* of `fetches` */
+    bool keeps_hits;   /* true if the set also keeps cache hits, for a write that follows */
+    bool reads_files;  /* true if value files in the page cache are read without a thread */
+    size_t unfinished; /* number of `fetches` that have not finished */
     struct fetch *fetches;
 };
 
 struct fetched_row {
-    struct slice key, value; /* the value has no tag */
-    int status;              /* of reading the value */
+    struct slice key, value; /* the row; the value lacks the store's leading tag byte */
+    int status;              /* 0, or the negative errno from reading the value */
 };
 
 struct fetch {
     enum fetch_kind kind;
     struct rocksdb_store *store;
-    struct fetch_set *set; /* NULL: a FETCH_AHEAD, or released while a thread has the fetch */
+    /* The owning set; NULL for a FETCH_AHEAD, or if the set was released while a thread has the
+     * fetch. */
+    struct fetch_set *set;
     struct fetch *next_in_set, *next_in_table;
-    struct blob *name; /* a byte for the family, then the key, first key or value reference */
-    bool is_current;   /* it is in the store's table */
+    /* One byte for the column family, then the key, the range's first key, or the value file's
+     * reference. */
+    struct blob *name;
+    bool is_current; /* true while the fetch is valid, and in the store's fetch_table */
     bool is_finished;
-    atomic_bool has_started; /* earlier writes need not be noted: the thread will see them */
+    /* True once the thread has begun; it reads earlier writes itself, so they need not be
+     * tracked. */
+    atomic_bool has_started;
 
-    /* FETCH_RANGE; a FETCH_AHEAD has only page.rows */
-    struct store_page page; /* its slices are in `name` and `end` */
+    /* The next five fields are for FETCH_RANGE. A FETCH_AHEAD uses only page.rows. */
+    struct store_page page; /* bounds of the scan; its slices point into `name` and `end` */
     struct blob *end;
-    struct buf written; /* struct slice: the keys in the range that were written since the start */
+    /* Keys in the range that were written since the fetch began, as struct slice. */
+    struct buf written;
     struct arena written_keys;
     size_t written_bytes;
 
-    char *directory; /* FETCH_FILE, which must not use the store: it may outlive it */
+    /* For FETCH_FILE, the directory of the value files; such a fetch may outlive the store, and
+     * must not use it. */
+    char *directory;
 
-    /* The results belong to the thread until the fetch is finished. */
+    /* The remaining fields are results, which belong to the thread until the fetch is finished. */
     int status;
-    unsigned epoch;     /* see rocks_epoch() */
-    struct blob *value; /* of a row, with its tag, or of a file */
-    struct buf rows;    /* struct fetched_row */
+    unsigned epoch;     /* rocks_epoch() at the read; the result is stale once that changes */
+    struct blob *value; /* a row's value with its tag byte, or a value file's content */
+    struct buf rows;    /* rows of a range, as struct fetched_row */
     struct arena arena;
-    bool has_more;     /* rows may follow the last one */
-    struct blob *stop; /* the scan has stopped early, after this key; or NULL */
+    bool has_more;     /* true if more rows may follow the last one in `rows` */
+    struct blob *stop; /* key after which the scan has stopped early, or NULL */
 };
 
-/* The current fetches of a store. Zero-initialized, it is empty. */
+/* A store's valid reads by worker threads, running or finished. Zero-initialized, it is empty. */
 struct fetch_table {
-    struct fetch_set *set; /* of the reads that are running; NULL: reads wait for the disk */
-    struct map rows;       /* name -> the first fetch of that row or file */
+    /* Set that collects the cache misses of the running reads; NULL: reads block on the disk. */
+    struct fetch_set *set;
+    struct map rows; /* name -> the first fetch of that row or file */
     struct fetch *ranges;
     struct buf name;
-    unsigned cold_reads; /* in a row: the reads that began with a record that was not cached */
+    unsigned cold_reads; /* consecutive requests whose first record read missed the caches */
     struct read_ahead ahead;
 };
 
@@ -106,7 +117,8 @@ bool fetch_begins_record_read(const struct fetch_table *table, size_t family);
 /* Returns true if the read should go straight to a thread, because recent ones have missed the
  * caches, and a miss costs half as much as the fetch. */
 bool fetch_skips_caches(const struct fetch_table *table);
-/* Notes whether the read has gone to a thread. May submit a FETCH_AHEAD, for which no set waits. */
+/* Records whether a request's first record read has missed the caches. May start a read-ahead
+ * (FETCH_AHEAD), for which no set waits. */
 void fetch_note_record_read(struct rocksdb_store *self, struct slice key, bool has_missed);
 /* Saves a cache hit in the current fetch_set, if it has `keeps_hits`. `status` is 0 or -ENOENT. */
 void fetch_keep_hit(struct rocksdb_store *self, size_t family, struct slice key, int status,

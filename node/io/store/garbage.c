@@ -6,12 +6,14 @@
 #include "base/hash.h"
 
 enum {
-    VALUE_SIZE_MIN = 512, /* a tombstone is not much smaller than this */
+    VALUE_SIZE_MIN = 512, /* smaller values are ignored, since a tombstone is not much smaller */
     WORTH_BYTES = 1 << 20,
-    DATABASE_SHARE = 4, /* rewriting the database then costs at most four bytes per freed byte */
+    /* Compact once 1/4 of the database is freed: at most four bytes rewritten per freed byte. */
+    DATABASE_SHARE = 4,
     AVAILABLE_SHARE = 4,
-    PLENTY_BYTES = 1 << 30,   /* of free space, beyond the size of the database */
-    ONGOING_BYTES = 64 << 10, /* freed between two checks */
+    /* Free space, beyond the database's size, that lets a compaction wait. */
+    PLENTY_BYTES = 1 << 30,
+    ONGOING_BYTES = 64 << 10, /* bytes freed between two checks that show that deletions continue */
 };
 
 void garbage_note_read(struct garbage *garbage, struct slice key, size_t size)

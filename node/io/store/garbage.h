@@ -10,13 +10,14 @@
 enum { GARBAGE_READS = 4096, GARBAGE_KEYS_MAX = 8192, GARBAGE_POSTPONE_MS = 60000 };
 
 struct garbage {
-    uint64_t replaced_bytes; /* of all values that were replaced */
-    uint64_t freed_bytes;    /* the part of it by which records shrank */
-    struct blob **keys;      /* an even sample of the keys concerned */
+    uint64_t replaced_bytes; /* total size of all values that were replaced */
+    uint64_t freed_bytes;    /* net bytes by which the replaced records shrank */
+    struct blob **keys;      /* a uniform sample of the keys whose values were replaced */
     size_t key_count;
-    uint64_t writes, halvings; /* every 2^halvings-th write is sampled */
+    uint64_t writes, halvings; /* of the `writes` so far, one in 2^halvings is sampled */
     uint64_t postponed_ms,
-        postponed_bytes; /* the first postponement; freed_bytes at the last one */
+        /* When the compaction was first postponed, and `freed_bytes` at the last postponement. */
+        postponed_bytes;
     struct {
         uint32_t hash, size;
     } reads[GARBAGE_READS]; /* recent reads: a write then knows the old size without a lookup */

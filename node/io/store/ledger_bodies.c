@@ -1,5 +1,5 @@
-/* ledger_bodies: connects a body store (io/disks/bodies.h) to the core, and to the ledger's commits
- * and syncs. */
+/* ledger_bodies: connects a body store (io/disks/bodies.h) to the core, and to the group commits
+ * and syncs of ledger.c. */
 #include <stdlib.h>
 
 #include "base/text.h"
@@ -14,9 +14,9 @@
 
 enum {
     BODIES_PROTOCOL = 5,
-    REPORT_DELAY_MS = 50, /* many changes make one report */
+    REPORT_DELAY_MS = 50, /* delay that combines many changes into one report */
     UPGRADE_TICKS = 10,   /* a new cluster agrees on its version within this time */
-    LOSS_SPREAD_MS = 3000 /* until this node has read a loss that another one has found */
+    LOSS_SPREAD_MS = 3000 /* time for this node to learn of a loss that another node has found */
 };
 
 /* The core must get, for each missing body, a key that has a head. The action carries the list in

@@ -19,10 +19,13 @@
 
 enum {
     RECLAIM_CHECK_MS = 500,
-    RECLAIM_PAUSE_MS = 2000, /* after a compaction, at least; else as long as it took */
+    /* Minimum pause after a compaction; a slower one pauses as long as it took. */
+    RECLAIM_PAUSE_MS = 2000,
     RECLAIM_RETRY_MS = 10000,
-    MARKERS_PAUSE_FACTOR = 4, /* such compactions may recur for ever, as long as a queue is used */
-    FULL_BYTES = 2 << 20,     /* with less space beyond the reserve, puts begin to fail */
+    /* Pause after a compaction of deletion markers, as a multiple of its duration; they recur for
+     * as long as a directory is used as a queue. */
+    MARKERS_PAUSE_FACTOR = 4,
+    FULL_BYTES = 2 << 20, /* with less space beyond the reserve, puts begin to fail */
 };
 
 struct ledger_purge {
@@ -30,11 +33,12 @@ struct ledger_purge {
     struct ledger *ledger;
     struct resume resume;
     struct batch keys;
-    bool reclaims;             /* the node's own request: the core gets no answer */
-    struct blob *first, *last; /* instead of `keys`: a range of the listing index */
+    /* True if the node started it to reclaim space; the core gets no answer. */
+    bool reclaims;
+    struct blob *first, *last; /* range of the listing index to compact, instead of `keys` */
     uint64_t began_ms;
     enum { PURGE_SYNCING, PURGE_QUEUED, PURGE_RUNNING } state;
-    uint64_t generation; /* of its sync */
+    uint64_t generation; /* number of the store sync that the purge waits for */
     uv_work_t work;
     int status, bodies_status;
 };

@@ -21,7 +21,7 @@ enum { SCAN_RECORD_BYTES_MAX = 4 << 20 };
 /* A read that has to wait. One that hits the caches allocates nothing. */
 struct waiting_read {
     struct ledger_read read;
-    struct action action; /* with references to its blobs */
+    struct action action; /* copy of the load or scan action, with references to its blobs */
 };
 
 static void read_keep(struct ledger_read *read, struct list *list)
@@ -144,9 +144,10 @@ struct scan {
     struct arena arena;
     struct scan_pair *pairs;
     size_t count, limit;
-    size_t bytes_left; /* of values; the last one may exceed it */
+    /* Value bytes that the scan may still return; its last value may exceed this. */
+    size_t bytes_left;
     bool more;
-    struct blob *stop; /* see store_scan_bounded() */
+    struct blob *stop; /* last key covered if the scan stopped early, or NULL */
 };
 
 static bool add_pair(void *arg, struct toystore_bytes key, struct toystore_bytes value)

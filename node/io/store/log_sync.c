@@ -15,7 +15,7 @@
 
 enum {
     CLOCK_TICK_MS = 25,    /* longer than a tick of the clock that stamps files */
-    COARSE_TICK_MS = 2500, /* the same, on a file system without fractions of seconds */
+    COARSE_TICK_MS = 2500, /* like CLOCK_TICK_MS, on a file system without fractions of seconds */
     LISTING_VALID_MS = 1000
 };
 

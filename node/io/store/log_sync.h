@@ -12,10 +12,11 @@
 
 struct log_sync {
     pthread_mutex_t mutex;
-    uint64_t newest;       /* all logs with a lower number are written and synced */
-    struct stat directory; /* as last seen */
-    uint64_t seen_ms;      /* when it was first seen so */
-    uint64_t listed_ms;    /* when the last listing began; 0: it does not count */
+    uint64_t newest;       /* number of the newest log; all earlier logs are written and synced */
+    struct stat directory; /* the last stat of the database's directory */
+    uint64_t seen_ms;      /* when a stat first returned the current `directory` */
+    /* When the last listing of the directory began; 0: it must be listed again. */
+    uint64_t listed_ms;
     struct log_mark_file mark;
 };
 

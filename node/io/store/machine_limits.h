@@ -5,7 +5,7 @@
 #include "base/base.h"
 
 struct machine_limits {
-    uint64_t memory_bytes; /* 0: unknown */
+    uint64_t memory_bytes; /* memory that the process may use; 0: unknown */
     uint64_t descriptors;
 };
 

@@ -1,3 +1,4 @@
+/* markers: tracks the scans that RocksDB's deletion markers slow down; see markers.h. */
 #include "io/store/markers.h"
 
 #include <rocksdb/c.h>

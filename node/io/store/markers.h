@@ -13,13 +13,15 @@
 #include <pthread.h>
 
 enum {
-    MARKERS_IGNORED = 1024, /* a scan that skips fewer is not slowed down noticeably */
-    MARKERS_URGENT = 32768 /* a scan that skips so many takes milliseconds, too long for the loop */
+    MARKERS_IGNORED = 1024, /* a scan that skips fewer deletion markers is not noticeably slower */
+    /* A scan that skips this many deletion markers takes milliseconds, too long for the event
+     * loop. */
+    MARKERS_URGENT = 32768
 };
 
 struct markers {
     pthread_mutex_t mutex;
-    uint64_t skipped; /* by all slow scans since the last compaction */
+    uint64_t skipped; /* deletion markers that slow scans have skipped since the last compaction */
     bool is_urgent;
     struct blob *first, *last; /* the range of the latest slow scan */
 };

@@ -12,23 +12,28 @@
 
 enum {
     READ_AHEAD_DIRECTORIES = 64,
-    READ_AHEAD_RUN_MIN = 8, /* one in 40,320 random sequences of this length ascends */
+    /* Ascending reads that start a read-ahead; one in 40,320 random sequences of this length
+     * ascends. */
+    READ_AHEAD_RUN_MIN = 8,
     READ_AHEAD_PATIENCE_MAX = 32,
-    READ_AHEAD_ROWS_PER_HIT = 3, /* a replica gets only some of the reads of its rows */
+    /* Rows read ahead per cache hit; a replica gets only some of the reads of its rows. */
+    READ_AHEAD_ROWS_PER_HIT = 3,
     READ_AHEAD_ROWS_MAX = 256,
     READ_AHEAD_BYTES_MAX = 512 << 10
 };
 
 struct rocks;
 
-/* The directories that have lately had a miss. Zero-initialized, it is empty. */
+/* Read patterns of the directories with a recent cache miss. Zero-initialized, it is empty. */
 struct read_ahead {
     struct read_run {
-        uint64_t directory;  /* a hash of the key up to its last slash */
-        uint64_t used;       /* `reads` at its last read */
-        size_t hits, misses; /* of the ascending reads since the last read-ahead */
-        size_t patience; /* misses that start a read-ahead; more after one that was of little use */
-        struct buf key;  /* of the last read */
+        uint64_t directory; /* a hash of the key up to its last slash */
+        uint64_t used;      /* read_ahead.reads at the directory's last read, for LRU eviction */
+        /* Cache hits and misses of the ascending reads since the last read-ahead. */
+        size_t hits, misses;
+        /* Misses needed to start a read-ahead; raised after one that was of little use. */
+        size_t patience;
+        struct buf key; /* key of the last read in the directory */
     } runs[READ_AHEAD_DIRECTORIES];
     uint64_t reads;
 };

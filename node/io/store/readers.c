@@ -11,9 +11,10 @@ enum {
     SCAN_THREADS = 4,
     FILE_THREADS = 32,
     AHEAD_THREADS = 4,
-    AHEAD_JOBS_MAX = 16, /* further ones are dropped */
-    /* Each failure adds rows, so few are needed, unless the database is reopened again and again.
-     * After so many, the loop reads by itself, since the caller would otherwise never finish. */
+    AHEAD_JOBS_MAX = 16, /* pending read-ahead jobs; further ones are dropped */
+    /* Tries of one read after which the event loop blocks on the disk, since the caller would
+     * otherwise never finish. Each failure adds rows, so few are needed, unless the database is
+     * reopened again and again. */
     FAILURES_MAX = 64
 };
 

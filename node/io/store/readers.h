@@ -25,7 +25,7 @@ struct attempt {
     struct readers *readers;
     void (*retry)(struct attempt *attempt);
     enum job_priority priority;
-    unsigned failures; /* in a row */
+    unsigned failures; /* consecutive tries that have missed the caches */
 };
 
 /* Creates the thread pools that read `store` from disk for the event loop. Returns NULL, which

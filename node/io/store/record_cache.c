@@ -1,3 +1,4 @@
+/* record_cache: an LRU cache of stored records; see record_cache.h. */
 #include "io/store/record_cache.h"
 
 #include "base/hash.h"
@@ -6,7 +7,7 @@
 
 struct cached {
     struct list link;
-    uint64_t since_s; /* when it was read or written */
+    uint64_t since_s; /* when the record was read or written */
     size_t key_size, size, capacity;
     bool exists;
     uint8_t bytes[]; /* the key, then the value */

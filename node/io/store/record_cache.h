@@ -16,10 +16,11 @@ enum {
 
 struct record_cache {
     struct map entries;
-    struct list order;                  /* least recently used first */
-    size_t size;                        /* in bytes, including overhead */
-    atomic_size_t limit;                /* of `size`; any thread may set it, for the next put */
-    uint64_t now_s;                     /* the caller sets this before each call */
+    struct list order; /* cached records, the least recently used first */
+    size_t size;       /* bytes in use, including overhead */
+    /* Maximum of `size`; any thread may set it, and the next put applies it. */
+    atomic_size_t limit;
+    uint64_t now_s;                     /* current time; the caller sets it before each call */
     uint16_t marks[RECORD_CACHE_MARKS]; /* fingerprints of recently read keys, by hash */
 };
 

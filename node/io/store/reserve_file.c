@@ -14,8 +14,9 @@
 #include "base/clock.h"
 
 enum {
-    STEP_BYTES = 16 << 20, /* the size for an empty database, and the steps in which it grows */
-    LEFT_BYTES = 64 << 10, /* stay free for the node's small files */
+    /* The file's size for an empty database, and the step by which it grows. */
+    STEP_BYTES = 16 << 20,
+    LEFT_BYTES = 64 << 10, /* space that stays free for the node's small files */
     GROWTH_FREE_MIN = 2 * LEFT_BYTES,
     RETRY_MS = 10000,
 };

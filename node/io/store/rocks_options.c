@@ -13,23 +13,27 @@
 enum {
     SMALL_BLOCK_SIZE = 4 << 10,
     LARGE_BLOCK_SIZE = 16 << 10,
-    LARGE_BLOCKS_DATABASE_MIN = 8 << 20, /* the caches hold a smaller one, also uncompressed */
+    /* Database size from which blocks are larger; a smaller database fits into the caches, even
+     * uncompressed. */
+    LARGE_BLOCKS_DATABASE_MIN = 8 << 20,
     METADATA_BLOCK_SIZE = 4 << 10,
     /* The top level of a table's index and filter stays in the block cache while it is open. */
     TABLE_BYTES_PER_PINNED_BYTE = 4096,
     PINNED_PER_TABLE_MAX = 24 << 10,
     MEMTABLE_MIN = 4 << 20,
     MEMTABLE_DATABASE_SHARE = 4,
-    MEMTABLE_FILTER_SHARE = 128, /* about 10 bits for each row */
+    /* A memtable's Bloom filter takes 1/128 of it: about 10 bits per row. */
+    MEMTABLE_FILTER_SHARE = 128,
     LEVEL_1_MAX = 128 << 20, /* about the size of level 0, with which it is rewritten each time */
     TABLE_CACHE_SHARD_BITS = 4, /* each shard rounds its part of the open tables up */
     ARENA_BLOCK_SIZE = 256 << 10,
     WAL_SIZE_MAX = 64 << 20, /* the most that a start after a crash replays */
-    /* RocksDB would let it grow to 1 GiB, all of which a start reads. It must have room for the
-     * list of all tables, about 200 bytes each, or every change would begin a new one. */
+    /* RocksDB would let the MANIFEST grow to 1 GiB, all of which a start reads. It must have room
+     * for the list of all tables, about 200 bytes each, or every change would begin a new one. */
     MANIFEST_SIZE_MAX = 16 << 20,
     WAL_BYTES_PER_SYNC = 1 << 20,
-    COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
+    /* read-ahead of compactions, which would otherwise read each block by itself. */
+    COMPACTION_READ_SIZE = 256 << 10,
     CHECKSUM_XXH3 = 4,
     PERF_COUNTERS_OFF = 1,
     WORKSPACE_MIN = 8 << 20,

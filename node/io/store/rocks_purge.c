@@ -25,13 +25,14 @@ enum {
     COMPACT_ATTEMPTS = 5,
     DELETE_POLL_MS = 20,
     DELETE_TIMEOUT_MS = 120000,
-    DELETE_IDLE_MS = 3000,          /* no flush or compaction runs, and yet the files stay */
-    SPARE_BYTES = 1 << 20,          /* with less free space nothing is tried */
+    /* How long obsolete files may remain while no flush or compaction runs. */
+    DELETE_IDLE_MS = 3000,
+    SPARE_BYTES = 1 << 20,          /* with less free space, no purge is tried */
     BOTTOMMOST_FORCE_OPTIMIZED = 3, /* rewrite the last level too, but each table only once */
 };
 
 struct key_range {
-    struct slice first, last; /* both included */
+    struct slice first, last; /* inclusive bounds */
 };
 
 /* The live tables of one family that overlap a key range. */

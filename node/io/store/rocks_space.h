@@ -10,7 +10,8 @@
 void rocks_space_fit(struct rocks *rocks, uint64_t table_bytes);
 /* Returns true if a compaction may need the reserve file's space. */
 bool rocks_space_is_short(const struct rocks *rocks);
-/* Every loan ends with rocks_space_return(). */
+/* Frees space of the reserve file for the database. Each call needs a later
+ * rocks_space_return(). */
 void rocks_space_borrow(struct rocks *rocks, enum reserve_loan loan);
 void rocks_space_return(struct rocks *rocks);
 

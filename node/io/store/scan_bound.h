@@ -10,8 +10,10 @@
 #include "io/store/rocks.h"
 
 enum {
-    SCAN_BOUND_BYTES = 512 << 10, /* of tables: some 10,000s of markers */
-    SCAN_BOUND_KEY_MIN = 40       /* so that the key decodes like a row of the listing index */
+    /* Table bytes that one scan may pass: some 10,000s of deletion markers. */
+    SCAN_BOUND_BYTES = 512 << 10,
+    /* Minimum bytes of the end key, so that it decodes like a row of the listing index. */
+    SCAN_BOUND_KEY_MIN = 40
 };
 
 /* Returns a key between `from` and `to`, up to which the tables of `family` have about

@@ -19,13 +19,15 @@ struct consumer {
     bool keys_only;
     toystore_entry_fn *entry;
     void *arg;
-    struct slice key; /* of the row that is being passed on */
+    struct slice key; /* key of the row that is being passed to the callback */
     bool has_stopped;
-    struct blob *stop; /* see store_scan_bounded() */
+    struct blob *stop; /* last key covered if the scan stopped early, or NULL */
 };
 
 enum { STOP = 1, MANY_MARKERS };
-enum { ROWS_PER_MARKER_COUNT = 8 }; /* reading the count costs as much as a few rows */
+/* Rows between reads of the count of skipped deletion markers, which costs as much as a few
+ * rows. */
+enum { ROWS_PER_MARKER_COUNT = 8 };
 
 /* Gets a row as it is stored. Returns 0 for the next row, STOP, or an error. */
 typedef int row_fn(void *arg, struct slice key, struct slice stored);
@@ -65,7 +67,7 @@ static int iterator_status(struct rocksdb_store *self, size_t family, rocksdb_it
 
 enum scan_mode {
     SCAN_CACHED,  /* uses only memory, and gives up after MARKERS_URGENT markers */
-    SCAN_LIMITED, /* may wait for the disk, and gives up likewise */
+    SCAN_LIMITED, /* may wait for the disk, and gives up after MARKERS_URGENT markers */
     SCAN_WHOLE
 };
 

@@ -25,7 +25,7 @@ struct batch_state {
 };
 
 enum {
-    DELTA_SHARE = 2, /* a delta is used if it takes at most this share of its value */
+    DELTA_SHARE = 2, /* a delta is used if it takes at most 1/2 of its value's size */
     /* Replaces RECORD_DELTA_VALUE_MIN when space matters more than time. */
     FULL_DISK_DELTA_MIN = 1024
 };
