@@ -10,15 +10,17 @@ struct change_feed;
 
 struct change_feed_config {
     struct fs *fs;
-    void (*ready)(void *arg); /* a step may be available; can be called synchronously */
+    /* called, possibly synchronously, when change_feed_take() may have a step */
+    void (*ready)(void *arg);
     void *arg;
 };
 
 struct change_feed *change_feed_new(const struct change_feed_config *config);
-void change_feed_free(struct change_feed *feed); /* no request to the store may be in flight */
+/* Frees the feed. No request of the feed to the store may be in flight. */
+void change_feed_free(struct change_feed *feed);
 
-/* Sets the directory at the mount point, which may differ from the store's root. With 0 (not known
- * yet), steps have no paths. */
+/* Sets the node id of the directory at the mount point, which may differ from the store's root.
+ * With 0 (not known yet), steps have no paths. */
 void change_feed_set_top(struct change_feed *feed, uint64_t node);
 
 /* A watched file or directory, by node id, and its inotify(7) event mask. */
@@ -31,36 +33,37 @@ struct feed_watch {
 void change_feed_set_watches(struct change_feed *feed, const struct feed_watch *watches,
                              size_t count, int64_t since_ns);
 /* Queues a change notification from toystore_on_change(), to be turned into steps. Ignores it if
- * its directory is not followed, or if the change has already been reported. */
+ * the feed is not subscribed to its directory, or if the change has already been reported. */
 void change_feed_on_change(struct change_feed *feed, const struct toystore_changed *changed);
 
 enum feed_step_type {
-    FEED_CREATED,    /* created at `to` */
-    FEED_WRITTEN,    /* content changed at `to` */
-    FEED_ATTRIBUTES, /* attributes changed at `to` */
-    FEED_REMOVED,    /* removed from `from` */
-    FEED_RENAMED     /* renamed from `from`, or from an unwatched directory, to `to` */
+    FEED_CREATED,    /* a file was created at the step's `to` */
+    FEED_WRITTEN,    /* the data of the file at the step's `to` changed */
+    FEED_ATTRIBUTES, /* the attributes of the file at the step's `to` changed */
+    FEED_REMOVED,    /* the name at the step's `from` was removed */
+    FEED_RENAMED     /* a file was renamed from `from`, or from an unwatched directory, to `to` */
 };
 
 struct feed_place {
-    char *directory; /* path below the mount point; NULL: unknown or not watched */
+    /* parent directory's path below the mount point; NULL: unknown or not watched */
+    char *directory;
     char *name;
-    struct slice key; /* owned */
+    struct slice key; /* store key of the directory entry; owned */
 };
 
 /* A step's file (never a directory) that has a watch of its own. The watch is attached to a kernel
  * inode, so the step must use that node. It then needs no path: `directory` may be NULL. */
 struct feed_watched {
-    uint64_t node; /* 0: the file has no watch */
-    bool survives; /* it loses a name in this step, but has another */
+    uint64_t node; /* kernel node id of the watched file; 0: the file has no watch */
+    bool survives; /* true if the file loses a name in this step, but has another hard link */
 };
 
 struct feed_step {
     enum feed_step_type type;
     struct feed_place from, to;
-    struct toystore_op file; /* the file that the step concerns */
-    uint32_t mode;           /* its type */
-    bool replaces;           /* the step replaces the file `replaced` */
+    struct toystore_op file; /* FILEID of the file that changed */
+    uint32_t mode;           /* file type (S_IFMT bits) of the file that changed */
+    bool replaces; /* true if the step overwrites another file, whose FILEID is in `replaced` */
     struct toystore_op replaced;
     uint32_t replaced_mode;
     bool linked;     /* the file has other hard links */

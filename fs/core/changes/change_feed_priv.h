@@ -1,4 +1,5 @@
-/* change_feed_priv: declarations shared within this module. */
+/* change_feed_priv: the change feed's queued events, subscriptions and watched files. A directory
+ * is *followed* while the feed subscribes to its changes at the replicas. */
 #ifndef TOYSTORE_FS_CHANGES_CHANGE_FEED_PRIV_H
 #define TOYSTORE_FS_CHANGES_CHANGE_FEED_PRIV_H
 
@@ -9,18 +10,22 @@
 #include "base/map.h"
 
 enum {
-    EVENTS_WAIT_MAX = 16384, /* further events are dropped */
-    READ_DELAY_MS = 10,      /* delay before a read: earlier changes may be notified later */
-    RENAME_WAIT_FOLLOWED_MS =
-        3000,                  /* wait for a rename's other half, if its directory is followed */
-    RENAME_WAIT_MS = 250,      /* if it may be followed */
-    RENAME_WAIT_SHORT_MS = 20, /* if such a wait has just been in vain */
-    REPORTED_KEEP_MS = 30000   /* the slowest replica notifies within this time */
+    EVENTS_WAIT_MAX = 16384, /* limit on queued change events; further ones are dropped */
+    /* delay before a changed entry is read: earlier changes may be notified later */
+    READ_DELAY_MS = 10,
+    /* wait for the event of a rename's other name, if we subscribe to its directory */
+    RENAME_WAIT_FOLLOWED_MS = 3000,
+    /* wait for the event of a rename's other name, if we may be subscribed to its directory */
+    RENAME_WAIT_MS = 250,
+    RENAME_WAIT_SHORT_MS = 20, /* replaces RENAME_WAIT_MS if such a wait has just timed out */
+    /* how long a reported change is remembered, to ignore a slow replica's notification */
+    REPORTED_KEEP_MS = 30000
 };
 
 /* The state of a directory entry. */
 struct entry_state {
-    enum toystore_kind kind; /* TOMBSTONE: no entry */
+    /* type of the directory entry; TOYSTORE_TOMBSTONE: the name does not exist */
+    enum toystore_kind kind;
     struct toystore_op op, record_op, file;
     struct toystore_attributes attributes;
     /* Not 0: only the file's identity is known. Any change from this time on counts as a write,
@@ -34,9 +39,10 @@ static inline bool entry_exists(const struct entry_state *state)
 }
 
 enum event_state {
-    EVENT_WAITING, /* for the read of its entry */
+    EVENT_WAITING, /* the read of the changed directory entry has not started yet */
     EVENT_READING,
-    EVENT_RESOLVING, /* `is` is final; further reads find out where the file has gone or was */
+    /* the entry has been read; further reads look for the file's new or previous name */
+    EVENT_RESOLVING,
     EVENT_KNOWN
 };
 
@@ -45,87 +51,97 @@ struct event {
     struct list link; /* in feed->events, in the order of the changes */
     struct change_feed *feed;
     struct event *previous, *next; /* the previous and next queued events of this key */
-    struct slice key;              /* owned */
-    uint64_t time_us;              /* hybrid logical clock */
+    struct slice key;              /* store key of the changed directory entry; owned */
+    uint64_t time_us;              /* time of the change, by the hybrid logical clock */
     uint64_t notified_ns;
     uint64_t timer;
     unsigned reads;
-    struct toystore_op op; /* the first operation that was notified */
-    bool several;          /* other operations were notified since */
-    bool outdated;         /* one was notified during the read, which may miss it */
+    struct toystore_op op; /* op id in the first change notification for this event */
+    bool several;          /* true if further changes of the entry were notified after the first */
+    /* true if a change was notified during the read of the entry, which may miss it */
+    bool outdated;
     enum event_state state;
     struct entry_state was, is;
-    /* Steps that remain to be taken: */
+    /* Changes still to replay: old file gone, new file arrived, data written, attributes
+     * changed. */
     bool left, arrived, written, changed;
-    struct slice new_key; /* owned: new key of the file that left; NULL: none, or unknown */
+    /* key to which the entry's previous file was renamed; owned; NULL: none, or unknown */
+    struct slice new_key;
     struct toystore_op location_version; /* version of the location record that gave `new_key` */
-    bool had_other_name;                 /* the arrived file had another name before */
-    bool linked;                         /* it still has another name: a hard link */
-    /* No change was reported: the name of a watched file is being checked (watched.c). Such an
-     * event concerns only that file, and is in no map. */
+    bool had_other_name; /* true if the file that is now at this key had another name before */
+    bool linked; /* true if the file that is now at this key still has another name (a hard link) */
+    /* True if no notification caused the event: it re-reads the name of a watched file to find
+     * missed changes (watched.c). Such an event concerns only that file, and is in no map. */
     bool check;
-    bool survives;           /* a watched file that has left has other names */
-    struct slice other_name; /* owned: one of them; NULL: none is known */
-    bool unwanted;           /* not watched yet; a new watch may still need it */
+    bool survives; /* true if a watched file has lost this name, but has other hard links */
+    /* key of a remaining hard link of the watched file; owned; NULL: none is known */
+    struct slice other_name;
+    bool unwanted; /* true if no watch wants this event yet; it is kept because a new watch may */
 };
 
 /* The last reported state of a name. */
 struct reported_name {
     struct list link; /* in feed->reported, the oldest first */
-    struct slice key; /* owned */
+    struct slice key; /* store key of the directory entry; owned */
     struct entry_state is;
     uint64_t at_ns;
 };
 
 /* A followed directory: we subscribe to its changes, because it or an entry in it is watched. */
 struct followed {
-    uint32_t events;  /* the directory's event mask; 0: only an entry is watched */
+    uint32_t events;  /* inotify event mask of the directory; 0: only an entry in it is watched */
     bool was_watched; /* `events` was not 0 before the last change_feed_set_watches() */
-    int64_t since_ns; /* list it for changes since this time; 0: already listed */
-    bool present;     /* present in the last change_feed_set_watches() */
+    /* the directory must be listed for changes since this wall time; 0: already listed */
+    int64_t since_ns;
+    bool present; /* true if the last change_feed_set_watches() still needed this directory */
 };
 
 struct change_feed {
     struct change_feed_config config;
     struct fs *fs;
-    uint64_t top; /* the node at the mount point */
+    uint64_t top; /* node id of the directory at the mount point */
     struct list events;
     size_t event_count;
-    struct map by_key; /* key -> its latest queued event */
+    struct map by_key; /* directory entry's key -> its latest queued struct event */
     struct list reported;
     struct map reported_by_key;
-    struct map followed;   /* key prefix -> struct followed */
+    struct map followed;   /* subscribed directories: key prefix -> struct followed */
     struct map files;      /* FILEID -> struct watched_file */
-    struct list unchecked; /* watched files that wait for a check */
+    struct list unchecked; /* watched files that are yet to be re-read for missed changes */
     uint64_t renew_timer, rename_timer;
     uint64_t renewed_ns;        /* when all subscriptions were last renewed; 0: renewal is due */
     int64_t notified_until_ns;  /* wall clock: all earlier changes have been notified */
     uint64_t unpaired_ns;       /* when a wait for a rename's other half last timed out */
     struct toystore_op session; /* this mount's session; the kernel reports its changes itself */
-    bool full;                  /* the queue is full, and that was logged */
+    bool full;                  /* true if the event queue is full, and that has been logged */
 
-    /* See gap.h. Both maps lead from a key prefix to its baseline. */
-    int64_t paused_ns;    /* wall clock; 0: the feed is not paused */
-    struct map baselines; /* for the next worker */
-    int gap_error;        /* of listing them */
-    struct map gap;       /* from the previous worker, until they are compared */
+    /* Handover state (gap.h). Both maps lead from a directory's key prefix to its listing. */
+    int64_t paused_ns; /* wall time at which a handover paused the feed; 0: it is not paused */
+    /* listings of the watched directories, to pass to the next process in a handover */
+    struct map baselines;
+    int gap_error; /* negative errno from listing the watched directories for a handover, or 0 */
+    /* directory listings from the process before a handover, until they are compared */
+    struct map gap;
 };
 
 /* A file or directory that has a watch of its own, or a directory above one. */
 struct watched_file {
     uint32_t events;
-    /* Held. A watch pins neither the dentry nor the directories above it, and without their inodes
-     * the path of a change would be unknown once the kernel has shrunk its caches. */
+    /* A reference to the watched inode. A watch pins neither the dentry nor the directories above
+     * it, and without their inodes the path of a change would be unknown once the kernel has shrunk
+     * its caches. */
     struct inode *inode;
-    bool present;      /* present in the last change_feed_set_watches() */
-    uint64_t named_ns; /* of the inode, when its names were last followed */
+    bool present; /* true if the last change_feed_set_watches() still needed this file */
+    /* inode->named_ns when the directories of the file's names were last subscribed to */
+    uint64_t named_ns;
     /* The rest is used for files only. */
-    struct list link;            /* in feed->unchecked */
-    struct slice key;            /* owned: where the watcher believes it is; NULL: nowhere */
+    struct list link; /* in feed->unchecked */
+    /* key of the file's name as last reported to the watcher; owned; NULL: no name */
+    struct slice key;
     uint64_t moved_ns;           /* when `key` was set */
-    struct entry_state reported; /* the state that the watcher knows */
+    struct entry_state reported; /* the file's state as last reported to the watching program */
     uint64_t reported_ns;
-    unsigned hops; /* renames that checks have followed without finding it */
+    unsigned hops; /* consecutive renames that were followed without finding the file */
 };
 
 /* ---- subscribe.c ---- */
@@ -145,7 +161,8 @@ struct watched_file *watched_get(const struct change_feed *feed, const struct to
 /* Registers the inode as watched for the inotify `events`: finds or creates its entry in
  * feed->files, marks the entry `present`, and returns it. The entry holds the inode. */
 struct watched_file *watched_add(struct change_feed *feed, struct inode *inode, uint32_t events);
-void watched_sweep(struct change_feed *feed); /* frees the entries that are not `present` */
+/* Frees the watched files that the last change_feed_set_watches() no longer needed. */
+void watched_sweep(struct change_feed *feed);
 /* Records `key` as the current name of a watched file (NULL: it has none), and queues the file for
  * watched_check(). */
 void watched_move(struct change_feed *feed, struct watched_file *watched, struct slice key);
@@ -163,9 +180,10 @@ void event_enqueue(struct change_feed *feed, struct slice key, uint64_t time_us,
 void event_check(struct change_feed *feed, struct slice key, const struct entry_state *was);
 void event_free(struct event *event);
 struct reported_name *reported_get(const struct change_feed *feed, struct slice key);
-void reported_remember(struct change_feed *feed,
-                       const struct event *event); /* records the event's state as reported */
-void events_resume(struct change_feed *feed);      /* starts the reads that a pause has held back */
+/* Records the event's new entry state as the last one reported for its key. */
+void reported_remember(struct change_feed *feed, const struct event *event);
+/* Starts the reads of changed entries that change_feed_pause() has held back. */
+void events_resume(struct change_feed *feed);
 void classify_free(struct change_feed *feed);
 
 /* ---- gap.c ---- */

@@ -8,15 +8,15 @@
 /* The entries of one directory as its watchers know them. */
 struct baseline {
     struct map entries; /* key -> struct entry_state; without an op, it must be read in any case */
-    bool is_complete;   /* otherwise it has only some of the entries */
-    int64_t since_ns;   /* when it was taken */
+    bool is_complete;   /* false if `entries` has only part of the directory */
+    int64_t since_ns;   /* when the directory was listed */
 };
 
 /* A listing of a watched directory, before a handover or for the comparison after it. */
 struct gap_listing {
     struct change_feed *feed;
-    struct slice directory;    /* owned */
-    struct baseline *baseline; /* owned */
+    struct slice directory;    /* key prefix of the directory being listed; owned */
+    struct baseline *baseline; /* the entries listed so far; owned */
     uint64_t after;
     toystore_done_fn *done;
 };

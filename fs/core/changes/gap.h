@@ -13,7 +13,8 @@
  * advance the feed any more. The listings are complete once the file system is idle, unless
  * change_feed_gap_error() reports an error. A second call lists them again. */
 void change_feed_pause(struct change_feed *feed);
-int change_feed_gap_error(const struct change_feed *feed); /* 0 or a negative errno */
+/* Returns the negative errno of a failed listing that change_feed_pause() has started, or 0. */
+int change_feed_gap_error(const struct change_feed *feed);
 void change_feed_resume(struct change_feed *feed);
 
 /* Serializes the watches and directory listings of a paused feed, or restores them into a new one;

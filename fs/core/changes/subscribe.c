@@ -15,8 +15,8 @@ enum { RENEW_CHECK_MS = 2000, KEYS_MAX = 4096, BYTES_MAX = 1 << 20, ENTRIES_MAX 
 /* One request to subscribe to some directories. */
 struct subscription {
     struct change_feed *feed;
-    bool all;        /* the last request of a renewal of all subscriptions */
-    int64_t sent_ns; /* by the wall clock */
+    bool all;        /* true for the last request in a renewal of all subscriptions */
+    int64_t sent_ns; /* wall time at which the request was sent */
     size_t count, bytes;
     struct toystore_bytes keys[KEYS_MAX];
 };
@@ -38,9 +38,9 @@ uint32_t events_wanted(const struct change_feed *feed, struct slice key,
 
 struct catch_up {
     struct change_feed *feed;
-    struct slice directory; /* owned */
+    struct slice directory; /* key prefix of the directory to list for missed changes; owned */
     int64_t since_ns;
-    bool after_gap; /* notifications were lost; otherwise the directory is newly followed */
+    bool after_gap; /* true if notifications were lost; false if the subscription is new */
     size_t entries;
 };
 
