@@ -204,8 +204,9 @@ static void unlink_on_batch_synced(void *arg, int error)
 }
 
 /* The name is read after this SYNC, because a power cut may undo the removal while the batch waits,
- * and a SYNC cannot always detect that (PROTOCOL 4). A delegation may end meanwhile without having
- * published the tombstone, so its holder syncs whichever version the replicas have. */
+ * and a SYNC cannot always detect that (protocol/exclusive-put.md#durable-puts). A delegation may
+ * end meanwhile without having published the tombstone, so its holder syncs whichever version the
+ * replicas have. */
 static void unlink_batch(struct unlink *op)
 {
     struct file_name name = {.key = op->gone[0]};

@@ -33,32 +33,34 @@ enum { COMPACTION_STATES(OPERATION_ENUM) };
 
 /* An extent, and its copy. */
 struct relocation {
-    struct toystore_op chunk; /* the extent's */
+    struct toystore_op chunk; /* the chunk that held the extent before it was copied */
     uint32_t start;
-    struct extent copy; /* has a reference */
+    struct extent copy; /* the extent in its new chunk; holds a reference to the segment */
 };
 
 struct compaction {
     struct fs *fs;
     uint8_t state;
-    struct compaction_input input; /* without a target, no publication is waiting */
+    /* the file version to compact; its target is NULL if no publication is waiting */
+    struct compaction_input input;
     struct compaction_plan plan;
-    struct relocation *items; /* of all rounds */
+    struct relocation *items; /* the extents copied in all rounds */
     size_t count, capacity;
-    struct outbox *outbox; /* not the file's, whose writes must not fail with a copy */
+    /* uploads of the copies; separate from the file's, so that a failed copy fails no write */
+    struct outbox *outbox;
 
     /* The round. */
-    struct extent_map map; /* a copy of the target */
+    struct extent_map map; /* working copy of the target's extent map */
     struct map_changes changes;
     struct page_hold hold;
     struct extents chosen;
     struct held_pieces held;
-    size_t first;   /* of its items */
-    size_t pending; /* uploads */
+    size_t first;   /* index in `items` of the current round's first copy */
+    size_t pending; /* number of uploads in progress */
 
-    bool has_changed; /* the target */
+    bool has_changed; /* true if the compaction has changed the target's extent map */
     bool released;
-    int error; /* final: a compaction that has failed does not run again */
+    int error; /* negative errno, or 0; a compaction that has failed does not run again */
     uint64_t timer;
     size_t timer_pending; /* held.pending when the timer was set */
     waitq_fn *done;

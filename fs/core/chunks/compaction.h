@@ -19,11 +19,13 @@ struct compaction;
 
 struct compaction_input {
     struct toystore_op file;
-    struct extent_map *target;   /* the next version, all stored; must live until `done` */
-    struct map_changes *changes; /* of the merges that have made `target`; likewise */
-    uint64_t written_bytes;      /* in its new chunks */
-    uint64_t removed_bytes;      /* by which its data has shrunk */
-    size_t writes;               /* since the last version */
+    /* extent map of the file's next version, all stored; must stay valid until `done` */
+    struct extent_map *target;
+    /* pages and chunks that the merges into `target` added and dropped; valid until `done` */
+    struct map_changes *changes;
+    uint64_t written_bytes; /* bytes in the chunks that are new in this version */
+    uint64_t removed_bytes; /* bytes by which the file's data has shrunk in this version */
+    size_t writes;          /* number of writes since the previous version */
 };
 
 /* Compacts a file version: replaces input->target with a map that uses the copies, and adds to

@@ -92,17 +92,17 @@ static void list_extents(const struct extent_map *map, struct file_range range, 
 /* A chunk that has extents in the searched range. */
 struct candidate {
     const struct segment *chunk;
-    size_t number;  /* in the order in which they were found */
-    uint64_t found; /* bytes in the range */
+    size_t number;  /* index of this chunk in the order in which the search found the chunks */
+    uint64_t found; /* bytes of this chunk that the searched range uses */
     size_t extents;
-    uint64_t live; /* bytes in the whole file */
+    uint64_t live; /* bytes of this chunk that the whole file uses */
     bool is_chosen;
 };
 
 struct search {
     struct extents extents;
     struct candidate *candidates;
-    size_t *numbers; /* of each extent's candidate */
+    size_t *numbers; /* for each extent, the index of its chunk in `candidates` */
     size_t count;
 };
 

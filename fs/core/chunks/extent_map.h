@@ -16,29 +16,37 @@ struct holes {
     size_t count, capacity;
 };
 
-/* Returns the number of the first hole that ends after `offset`, or their count. */
+/* Returns the index of the first hole that ends after `offset`, or holes->count if there is
+ * none. */
 size_t holes_find(const struct holes *holes, uint64_t offset);
 
-/* Each layer overrides those that follow it here. Zeroed, the map is empty. */
+/* A file's extents, in layers: each member from `top` to `pages` overrides the later ones. A zeroed
+ * map is empty. */
 struct extent_map {
     struct extents top;
-    struct extents older; /* extents of chunks that have left `top`, so that it stays short */
+    /* extents of stored chunks, moved out of `top` to keep it short, but not yet in pages */
+    struct extents older;
     struct holes holes;
     struct page_tree pages;
 
-    struct page_tree usage;     /* of the chunks in `pages`; may be empty until they are counted */
-    struct page_cache *cache;   /* a reference; may be NULL without pages */
-    struct segments resident;   /* see extent_map_keep_pages() */
-    bool has_unsynced_pages;    /* no sync is known to have covered the pages and their chunks */
-    size_t unsettled;           /* extents that last had to stay in `top` */
-    uint64_t compaction_offset; /* see chunks/compaction.h */
-    /* Excluding holes. After a change whose pages were not in memory it is an estimate, until
-     * extent_map_recount() or a merge. */
+    /* B-tree of the used bytes of each chunk in `pages`; may be empty until they are counted */
+    struct page_tree usage;
+    /* reference to the file's cache of extent pages; may be NULL if the map has no pages */
+    struct page_cache *cache;
+    struct segments resident; /* leaf pages that extent_map_keep_pages() has pinned in memory */
+    /* true unless the extent pages and their chunks are known to be durable */
+    bool has_unsynced_pages;
+    size_t unsettled; /* number of extents left in `top` by the last move of extents to `older` */
+    /* file offset at which the next compaction searches for sparse chunks */
+    uint64_t compaction_offset;
+    /* Bytes of data in the file, excluding holes. After a change whose pages were not in memory it
+     * is an estimate, until extent_map_recount() or a merge. */
     uint64_t bytes;
 };
 
 void extent_map_free(struct extent_map *map);
-void extent_map_copy(struct extent_map *to, const struct extent_map *from); /* `to` is zeroed */
+/* Copies an extent map into `to`, which must be zeroed. The copy shares the pages. */
+void extent_map_copy(struct extent_map *to, const struct extent_map *from);
 static inline bool extent_map_has_pages(const struct extent_map *map)
 {
     return map->pages.root != NULL;
@@ -53,21 +61,23 @@ void extent_map_write(struct extent_map *map, uint64_t offset, uint32_t size,
 void extent_map_punch(struct extent_map *map, uint64_t offset, uint64_t size);
 /* Removes all extents from offset `size` on. */
 void extent_map_truncate(struct extent_map *map, uint64_t size);
-/* Moves the older extents back, so that `top` has all that are not in pages. */
+/* Moves map->older back into map->top, which then has all extents that are not in pages. */
 void extent_map_gather_top(struct extent_map *map);
 /* Sets map->bytes to the exact value, or returns false if that needs pages that `hold` lacks. */
 bool extent_map_recount(struct extent_map *map, struct page_hold *hold);
 
 /* ---- reading ---- */
 
-/* Finds the first visible extent in `range`, trimmed to it. Its segment is borrowed, like rows
- * without a hold. With FIND_UNKNOWN, ret->offset is where the missing page begins to matter. */
+/* Finds the first extent of the file in `range`, trimmed to that range. Its segment is borrowed
+ * until any page_hold_free(), or until the event loop runs. With FIND_UNKNOWN, ret->offset is the
+ * first offset that needs a missing page. */
 enum find_result extent_map_find(const struct extent_map *map, struct file_range range,
                                  struct page_hold *hold, struct extent *ret);
-/* Looks up all pages that `range` needs. Returns true if they are in memory. */
+/* Returns true if all extent pages for `range` are in memory. Adds the missing ones to `hold`. */
 bool extent_map_cover(const struct extent_map *map, struct file_range range,
                       struct page_hold *hold);
-/* Like extent_map_find(), in a range that is covered. Returns false if there is no extent. */
+/* Finds the first extent in [offset, end), whose pages must be in memory (extent_map_cover()).
+ * Returns false if the range has no extent. */
 bool extent_map_piece(const struct extent_map *map, uint64_t offset, uint64_t end,
                       struct extent *ret);
 /* Returns the bytes of data in `range`. It is an estimate if pages are missing. */
@@ -77,8 +87,7 @@ uint64_t extent_map_bytes_in(const struct extent_map *map, struct file_range ran
 bool extent_map_skip_data(const struct extent_map *map, uint64_t *offset, struct page_hold *hold);
 /* Returns true if `longer` has the same bytes as `shorter` below `size`. Different chunks of a
  * large file count as different bytes. A false result is not final if `hold` lacks pages, or if it
- * sets
- * `*ret_missing` to a chunk that must be fetched first. */
+ * sets `*ret_missing` to a chunk that must be fetched first. */
 bool extent_map_extends(const struct extent_map *longer, const struct extent_map *shorter,
                         uint64_t size, struct page_hold *hold, struct segment **ret_missing);
 /* Returns true if all data is in memory, as extent_map_copy_bytes() requires. */
@@ -87,23 +96,25 @@ void extent_map_copy_bytes(const struct extent_map *map, uint64_t offset, uint8_
 
 /* ---- chunks/extent_lists.c ---- */
 
-/* Lists one segment for each chunk in `top`, sorted by name. */
+/* Lists one segment for each chunk that map->top refers to, sorted by chunk name. */
 void extent_map_top_chunks(const struct extent_map *map, struct segments *ret);
-/* Sorts `segments` by name, and keeps one for each. */
+/* Sorts `segments` by chunk name, and removes duplicates. */
 void segments_sort(struct segments *segments);
-/* Returns true if sorted `segments` have this name. */
+/* Returns true if the sorted list `segments` contains the chunk `name`. */
 bool segments_have(const struct segments *segments, const struct toystore_op *name);
 /* Lists the segments in `top` that no fsync has covered, up to `limit`. */
 void extent_map_unsynced(const struct extent_map *map, size_t limit, struct segments *ret);
 /* Returns true if all pages, and the chunks that they refer to, are known to be durable. */
 bool extent_map_pages_are_durable(const struct extent_map *map);
-/* Returns true if that is known of the chunks in `top` too. */
+/* Returns true if all pages and chunks of the map, including those in `top`, are known to be
+ * durable. */
 bool extent_map_is_durable(const struct extent_map *map);
-/* These mark the pages and their chunks, or everything, as durable. They send no request. */
+/* These record that the map's pages and their chunks, or all its data, are durable. They send no
+ * request. */
 void extent_map_pages_synced(struct extent_map *map);
 void extent_map_synced(struct extent_map *map);
-/* Keeps the leaves of a flat tree in memory, as far as they are there, for as long as the map has
- * them. The state of a handover to an older release must contain them (chunks/extent_state.h). */
+/* Pins the cached leaf pages of a map with a flat page list, for as long as the map refers to them.
+ * The state of a handover to an older release must contain them (chunks/extent_state.h). */
 void extent_map_keep_pages(struct extent_map *map);
 
 #endif

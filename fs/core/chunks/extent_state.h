@@ -1,5 +1,5 @@
-/* extent_state: extent maps in the state of a handover (store/state_io.h). A stored segment is
- * passed as the name of its chunk, and any other one with its bytes. */
+/* extent_state: serializes extent maps for a mount's handover to a new process (store/state_io.h).
+ * A stored segment is passed as the name of its chunk, and any other one with its bytes. */
 #ifndef TOYSTORE_FS_CHUNKS_EXTENT_STATE_H
 #define TOYSTORE_FS_CHUNKS_EXTENT_STATE_H
 

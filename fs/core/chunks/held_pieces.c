@@ -26,11 +26,11 @@ struct piece_place {
 struct chunk_fetch {
     struct fs *fs;
     struct held_pieces *held;
-    struct segment *chunk;    /* a reference */
-    struct page_cache *parts; /* a reference, or NULL */
-    uint32_t start, size;     /* of the part */
+    struct segment *chunk;    /* reference to the chunk being fetched */
+    struct page_cache *parts; /* reference to the cache for read-ahead bytes, or NULL */
+    uint32_t start, size;     /* byte range of the chunk to fetch */
     size_t count;
-    struct extent pieces[]; /* without references */
+    struct extent pieces[]; /* the extents that this fetch serves; they hold no references */
 };
 
 bool piece_is_large(const struct segment *chunk, uint64_t bytes)

@@ -12,27 +12,29 @@
 
 /* The chunk ranges that one read has fetched so far. Starts zeroed. */
 struct held_pieces {
-    struct map by_place; /* in a chunk */
-    size_t pending;      /* requests of held_pieces_fetch() */
+    struct map by_place; /* fetched data: position in a chunk -> struct blob */
+    size_t pending;      /* requests in flight for held_pieces_fetch() */
     int error;
     waitq_fn *done;
     void *arg;
 };
 
-/* What the reader is likely to need next. */
+/* The expected access pattern, which decides whether whole chunks or only ranges are fetched. */
 enum piece_access {
-    ACCESS_ALL,       /* the whole file: every chunk is fetched whole */
-    ACCESS_SMALL,     /* a small file that stays in the cache: small chunks are fetched whole */
-    ACCESS_CACHEABLE, /* a file that fits in the cache: a chunk follows after several parts */
-    ACCESS_SPARING    /* any other file */
+    ACCESS_ALL,   /* the whole file will be read, so every chunk is fetched whole */
+    ACCESS_SMALL, /* a small file that stays in the cache: small chunks are fetched whole */
+    /* the file fits in the cache: a chunk is fetched whole after several partial reads */
+    ACCESS_CACHEABLE,
+    ACCESS_SPARING /* the file is too large to cache, so small reads fetch only parts of chunks */
 };
 
 struct piece_request {
-    const struct extent *pieces; /* of stored chunks */
+    const struct extent *pieces; /* the extents to fetch, all in stored chunks */
     size_t count;
     enum piece_access access;
-    bool is_random;           /* a few bytes, with no reason to expect their neighbours next */
-    struct page_cache *parts; /* keeps what is read ahead in a chunk; NULL: nothing is */
+    bool is_random; /* true for a small read with no reason to expect the neighbouring bytes next */
+    /* cache for the bytes that are read ahead within a chunk; NULL: no read-ahead */
+    struct page_cache *parts;
 };
 
 /* Returns true if a read of `bytes` bytes of the chunk justifies fetching all of it. */

@@ -11,7 +11,7 @@ struct saving {
     struct fs *fs;
     struct census_wait census;
     struct toystore_op file;
-    struct record_copy record; /* borrows from `value` */
+    struct record_copy record; /* the copy of the deleted file record; borrows from `value` */
     struct blob *value;
 };
 

@@ -1,6 +1,6 @@
-/* leaf_edits: what a merge (chunks/map_merge.h) does to the rows of leaves. In the extent tree, the
- * top layer and the holes of a map replace what they overlap. In the usage tree, the counts change
- * by the extents that this has added and removed. */
+/* leaf_edits: the changes that a merge (chunks/map_merge.h) makes to the leaf pages of a file's
+ * B-trees. In the extent tree, the top layer and the holes of a map replace what they overlap. In
+ * the usage tree, the counts change by the extents that this has added and removed. */
 #ifndef TOYSTORE_FS_CHUNKS_LEAF_EDITS_H
 #define TOYSTORE_FS_CHUNKS_LEAF_EDITS_H
 
@@ -9,7 +9,7 @@
 struct usage_change {
     struct op_id chunk;
     uint32_t size;
-    int64_t bytes; /* by which its extents have grown */
+    int64_t bytes; /* change in the number of the chunk's bytes that the file uses */
 };
 
 /* The changes in chunk usage during a map_merge(). Set `map` and `unused`, and zero the rest. */
@@ -17,8 +17,8 @@ struct leaf_edits {
     const struct extent_map *map;
     struct usage_change *changes;
     size_t change_count, change_capacity;
-    struct piece_list *unused; /* gets the chunks whose count reaches zero */
-    bool is_inconsistent;      /* a count would have become negative */
+    struct piece_list *unused; /* output: the chunks of which the file no longer uses any byte */
+    bool is_inconsistent; /* true if a chunk's count of used bytes would have become negative */
 };
 
 void leaf_edits_free(struct leaf_edits *edits);

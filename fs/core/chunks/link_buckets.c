@@ -82,7 +82,7 @@ struct bucket_op {
     enum links_change change;
     struct seen file; /* the latest known version of the file record */
     struct toystore_op bucket;
-    struct slice key; /* owned */
+    struct slice key; /* the name (hard link) being changed; owned */
     unsigned tries;
     links_done_fn *done;
     void *arg;
@@ -233,7 +233,7 @@ void link_buckets_change(struct fs *fs, const struct links_version *record,
 struct name_check {
     struct fs *fs;
     struct toystore_op bucket;
-    struct slice key; /* owned */
+    struct slice key; /* the name (hard link) being checked; owned */
     void (*done)(void *arg, bool listed);
     void *arg;
 };

@@ -21,7 +21,8 @@ enum {
     LINKS_MAX = 65000      /* as ext4 */
 };
 
-/* The last bucket that this mount has put. Adding a name puts the same bucket again soon. */
+/* A cache of the last link bucket (overflow list of hard links) that this mount has put. Adding a
+ * name puts the same bucket again soon. */
 struct last_bucket {
     struct toystore_op file, op;
     struct toystore_attributes attributes;

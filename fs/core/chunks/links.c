@@ -124,17 +124,19 @@ enum { NOTHING_TO_PUT = 1, READ_IT_FIRST };
 struct update {
     struct fs *fs;
     struct links_version version;
-    struct slice key, old_key; /* owned */
+    struct slice key, old_key; /* the name being changed and, for a rename, the old name; owned */
     /* Changes `names`. Returns 0, NOTHING_TO_PUT, READ_IT_FIRST or a negative errno. */
     int (*edit)(struct update *update, struct file_names *names);
     enum links_change change;
     bool from_caller; /* `version` came from the caller, and may be out of date */
     bool may_be_gone; /* a deleted record counts as success */
-    int more;         /* change in the number of names that are not in doubt */
+    int more;         /* change in the number of the file's confirmed names (those not in doubt) */
     int count_arg;    /* argument of links_adjust_bucket_count() or links_set_bucket_count() */
-    bool confirm;     /* argument of links_adjust_bucket_count() */
-    struct toystore_op expected;    /* the version for links_seal() and links_confirm_late() */
-    struct links_version *ret_read; /* argument of links_prepare_unlink(); may be NULL */
+    bool confirm;     /* true to list the link bucket again if the file record has dropped it */
+    /* the file record's expected version, for links_seal() and links_confirm_late() */
+    struct toystore_op expected;
+    /* output of links_prepare_unlink(): the record that was read; may be NULL */
+    struct links_version *ret_read;
     unsigned tries;
     links_done_fn *done;
     void *arg;
@@ -471,7 +473,7 @@ void links_delete_lost_record(struct fs *fs, const struct toystore_op *file)
 struct orphan {
     struct fs *fs;
     struct toystore_op name_op;
-    struct slice key; /* owned */
+    struct slice key; /* key of the directory entry whose file record is missing; owned */
     void (*done)(void *arg, int error);
     void *arg;
 };

@@ -31,14 +31,15 @@ struct links_record {
     struct toystore_op before;
     struct toystore_op op;
     struct toystore_attributes attributes;
-    struct blob *value; /* borrowed until the callback returns */
-    int more;           /* change in the number of names that are not in doubt */
+    struct blob *value; /* the encoded file record; borrowed until the callback returns */
+    int more; /* change in the number of the file's confirmed names (those not in doubt) */
 };
 /* Updates `seen` to the version of its file record that a change of links has put. Does nothing if
  * `record` is NULL. */
 void seen_take_links(struct seen *seen, const struct links_record *record);
 
-/* `record` is NULL after an error, and if nothing had to be put. */
+/* Receives the result of a change to a file's names. `record` is the new version of the file
+ * record; it is NULL after an error, and if nothing had to be put. */
 typedef void links_done_fn(void *arg, int error, const struct links_record *record);
 typedef void links_count_fn(void *arg, int error, unsigned count);
 
@@ -56,11 +57,12 @@ void links_add(struct fs *fs, const struct seen *file, struct slice key, struct 
  * deleted meanwhile, and the reference must be deleted. */
 void links_confirm(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
                    void *arg);
-/* Returns true if a repair may have found the record `record_op`, which this process began to put
- * at `record_ns`, without its first name. Call this after that name was put. */
+/* Returns true if a new file's first name was put so late that a repair may have found its record
+ * without a name. `record_op` is the record's version, whose put began at `record_ns`. Call this
+ * after the name was put. */
 bool links_name_is_late(struct fs *fs, const struct toystore_op *record_op, uint64_t record_ns);
-/* Like links_confirm(), for such a late name. Puts nothing if the record still has the version
- * `record_op`. */
+/* Like links_confirm(), for a first name that was put late (links_name_is_late()). Puts nothing if
+ * the file record still has the version `record_op`. */
 void links_confirm_late(struct fs *fs, const struct toystore_op *file,
                         const struct toystore_op *record_op, struct slice key, links_done_fn *done,
                         void *arg);
@@ -68,9 +70,9 @@ void links_confirm_late(struct fs *fs, const struct toystore_op *file,
  * the file has no other name. May call `done` before returning. A deleted file is not an error. */
 void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
                          links_done_fn *done, void *arg);
-/* Like links_mark_in_doubt(). If `key` is the file's only name, it also moves the record that it
- * has read into `*ret_read`, which must be zeroed and stay valid until `done` is called. Release it
- * with links_version_free(). */
+/* Prepares the unlink of `key`, like links_mark_in_doubt(). If `key` is the file's only name, it
+ * also moves the record that it has read into `*ret_read`, which must be zeroed and stay valid
+ * until `done` is called. Release it with links_version_free(). */
 struct links_version;
 void links_prepare_unlink(struct fs *fs, const struct seen *file, struct slice key,
                           struct links_version *ret_read, links_done_fn *done, void *arg);
@@ -80,16 +82,16 @@ void links_prepare_unlink(struct fs *fs, const struct seen *file, struct slice k
  * no longer has the version `file->record_op`. */
 void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, void *arg);
 
-/* Cleans up after the removal of `key`. An empty key means that some name was removed, or that the
- * file never had one. Drops the names that do not refer to the file; if none is left, deletes the
- * record and then its chunks. `done` (may be NULL) gets the number of names as soon as it is
- * known. */
+/* Cleans up a file record after the removal of the name `key`. An empty key means that some name
+ * was removed, or that the file never had one. Drops the names that do not refer to the file; if
+ * none is left, deletes the record and then its chunks. `done` (may be NULL) gets the number of
+ * names as soon as it is known. */
 void links_settle(struct fs *fs, const struct toystore_op *file, struct slice key,
                   links_count_fn *done, void *arg);
-/* Like links_settle(), with the `read` of links_prepare_unlink(), which it may take over and zero.
- * `tombstone` is the version that has replaced the name, or none if that is unknown. For the only
- * name of a file that is not open here, the cleanup starts from these, and shares its SYNC with
- * those of other files (chunks/name_sync.h). */
+/* Cleans up after an unlink, like links_settle(), with the `read` of links_prepare_unlink(), which
+ * it may take over and zero. `tombstone` is the version that has replaced the name, or none if that
+ * is unknown. For the only name of a file that is not open here, the cleanup starts from these, and
+ * shares its SYNC with those of other files (chunks/name_sync.h). */
 void links_settle_unlink(struct fs *fs, const struct toystore_op *file, struct slice key,
                          struct toystore_op tombstone, struct links_version *read);
 /* Deletes an unreadable file record (seen_lost()) after one of its names was removed. The other
@@ -100,7 +102,7 @@ void links_delete_lost_record(struct fs *fs, const struct toystore_op *file);
 void links_count(struct fs *fs, const struct toystore_op *file, struct slice record_value,
                  links_count_fn *done, void *arg);
 
-/* Returns true if the record itself lists `key`. For link buckets, see chunks/link_buckets.h. */
+/* Returns true if the encoded file record lists the name `key` itself, not in a link bucket. */
 bool links_lists(struct slice record_value, struct slice key);
 /* Deletes the reference at `key`, of version `name_op`, whose file record was not found, if a
  * strict read shows that the record was deleted. `done` gets -ENOENT: the file was deleted, and now
@@ -111,23 +113,25 @@ void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice ke
 
 /* ---- shared by chunks/links.c, chunks/link_count.c and chunks/burial.c ---- */
 
-/* A version of the record, with its names in an arena. */
+/* A version of a file record, with its decoded list of names (hard links) in an arena. */
 struct links_version {
     struct toystore_op file, op;
     struct toystore_attributes attributes;
-    uint64_t time_us; /* of its put; set only by links_take() */
+    uint64_t time_us; /* time at which this version was put; set only by links_take() */
     struct blob *value;
     struct arena arena;
     struct file_names names;
-    struct blob *put; /* the value that links_put() has sent */
+    struct blob *put; /* the encoded record that links_put() has sent */
 };
 
-/* The reads of those names of a version that are in doubt. */
+/* Reads the directory entries of a file's *in-doubt* names: those being added or removed. */
 struct name_reader {
     struct fs *fs;
     struct links_version *version;
     int strict;
-    bool checks_buckets; /* also call links_check_key(): a killed mount may have emptied a bucket */
+    /* true to also clean up link buckets (links_check_key()), which a killed mount may have left
+     * empty */
+    bool checks_buckets;
     unsigned pending;
     void (*done)(struct name_reader *reader);
 };
@@ -158,8 +162,8 @@ bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, voi
  * `resume` from the event loop within 1 s. Otherwise returns false, and the removal may proceed. */
 bool links_delay(struct fs *fs, void (*resume)(void *arg), void *arg);
 void links_version_free(struct links_version *version);
-/* Adds `more` to the file record's count of the bucket's names. With `stands`, also lists the
- * bucket again if the record has just dropped it. */
+/* Adds `more` to the file record's count of the names in a link bucket. With `stands`, also lists
+ * the bucket again if the record has just dropped it. */
 void links_adjust_bucket_count(struct fs *fs, const struct seen *file,
                                const struct toystore_op *bucket, int more, bool stands,
                                links_done_fn *done, void *arg);
@@ -174,7 +178,7 @@ bool links_quiet(struct fs *fs, const struct toystore_version *version);
  * longer refer to the file, and deletes the bucket if none is left. */
 void links_check(struct fs *fs, const struct toystore_op *bucket);
 void links_check_key(struct fs *fs, const struct toystore_op *file, struct slice bucket_key);
-/* Returns the FILEID to which a bucket belongs. */
+/* Returns the FILEID of the file to which the link bucket `list` belongs. */
 struct toystore_op links_file(const struct toystore_op *list);
 
 #endif

@@ -34,7 +34,8 @@ struct merge {
     struct map_merge_input input;
     struct page_writer writer;
     struct leaf_edits edits;
-    uint64_t counted;        /* the offset up to which COUNT has read, or UINT64_MAX */
+    /* file offset up to which the COUNT step has read the leaves, or UINT64_MAX */
+    uint64_t counted;
     struct op_id extents_at; /* where the next round of EXTENTS begins */
     struct op_id usage_at;
     bool only_counts, has_ended_round;

@@ -8,9 +8,10 @@
 
 /* The pages and chunks that map_merge() added and dropped for one file version. Starts zeroed. */
 struct map_changes {
-    struct segments pages;  /* that were uploaded, including some that a later round has replaced */
-    struct segments chunks; /* that have left the top layer; may have duplicates */
-    struct piece_list unused; /* pages and chunks that the trees no longer have */
+    /* extent pages that were uploaded, including some that a later round has replaced */
+    struct segments pages;
+    struct segments chunks;   /* chunks whose extents were merged into pages; may have duplicates */
+    struct piece_list unused; /* pages and chunks that the file's B-trees no longer refer to */
 };
 
 void map_changes_free(struct map_changes *changes);
@@ -19,9 +20,10 @@ void map_changes_move(struct map_changes *to, struct map_changes *from);
 
 struct map_merge_input {
     struct toystore_op file;
-    struct extent_map *map; /* all its chunks are stored, and it has no older extents */
+    /* the extent map to update; all its chunks must be stored, and map->older empty */
+    struct extent_map *map;
     struct outbox *outbox;
-    size_t durable_pages; /* new pages are stored durably until `changes` has this many */
+    size_t durable_pages; /* new pages are stored durably until changes->pages has this many */
     struct map_changes *changes;
 };
 

@@ -15,7 +15,8 @@ struct sync_caller {
 struct name_batch {
     struct fs *fs;
     size_t count;
-    struct file_name names[NAME_SYNC_BATCH_MAX]; /* their keys are borrowed */
+    /* the removed names to sync; their keys are borrowed */
+    struct file_name names[NAME_SYNC_BATCH_MAX];
     struct sync_caller callers[NAME_SYNC_BATCH_MAX];
 };
 

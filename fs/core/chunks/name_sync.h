@@ -17,16 +17,18 @@ enum { NAME_SYNC_INTERVAL_MS = 250, NAME_SYNC_BATCH_MAX = 64 };
 
 /* The removed names of one file system that wait for a shared SYNC. */
 struct name_sync {
-    struct name_batch *waiting; /* not sent yet; NULL: none */
-    uint64_t timer;             /* runs while a batch waits */
-    uint64_t next_ns;           /* a batch that is not full waits until then */
+    /* batch of removed names whose SYNC has not been sent yet; NULL: none */
+    struct name_batch *waiting;
+    uint64_t timer;   /* timer that sends the waiting batch; runs only while there is one */
+    uint64_t next_ns; /* earliest time at which a batch that is not full is sent */
 };
 
 /* Makes version names[i].shown of each directory entry durable, without batching. Calls `done` with
  * 0 or a negative errno, never before returning. */
 void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, waitq_fn *done,
                    void *arg);
-/* Like name_sync_now() for one name, in a batch. Its key is borrowed until `done` is called. */
+/* Makes the removal of one name durable, in a SYNC shared with other removals. Calls `done` like
+ * name_sync_now(), and borrows the name's key until then. */
 void name_sync_batched(struct fs *fs, const struct file_name *name, waitq_fn *done, void *arg);
 /* Returns true if the result of any SYNC names `key` as lost, so that a retry would be in vain. */
 bool sync_reports_lost(const struct toystore_result *result, struct slice key);

@@ -20,18 +20,18 @@ struct entry_key {
     uint64_t sequence, checksum;
     uint32_t size;
     uint8_t session[SESSION_SIZE];
-    uint32_t kind, place; /* of a page: its tree and height */
+    uint32_t kind, place; /* type of cache entry; for a page, `place` encodes its tree and height */
 };
 
 struct cache_entry {
-    struct list link; /* in the budget's list */
+    struct list link; /* in the memory budget's LRU list */
     struct page_cache *cache;
     struct entry_key key;
     struct segment *segment;
-    size_t weight;    /* bytes of the budget */
-    uint64_t hold_id; /* of the last hold that has kept it */
-    bool is_checked;  /* a page: its value is there, and fits */
-    uint32_t start;   /* a part: its offset in the chunk */
+    size_t weight;    /* bytes that this entry counts against the memory budget */
+    uint64_t hold_id; /* id of the last page_hold that has pinned this entry */
+    bool is_checked;  /* for a page: true if its value is loaded and verified */
+    uint32_t start;   /* for a read-ahead range: its offset in the chunk */
 };
 
 struct page_cache {
@@ -39,12 +39,14 @@ struct page_cache {
     struct fs *fs;
     struct toystore_op file;
     struct map entries;
-    struct map durable; /* a set of entry keys */
+    /* set of the keys (struct entry_key) of pages that are known to be durable */
+    struct map durable;
 };
 
 struct page_fetch {
     struct file_page page;
-    struct cache_entry *entry; /* the hold keeps its segment, and a reference to its cache */
+    /* the missing page's cache entry; the hold keeps its segment, and a reference to its cache */
+    struct cache_entry *entry;
     struct page_hold *hold;
 };
 

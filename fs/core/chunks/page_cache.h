@@ -18,7 +18,7 @@ struct page_cache;
 /* Pins the extent pages that lookups have used, and lists those that they missed. Starts zeroed. It
  * must not be moved or freed during page_hold_fetch(). */
 struct page_hold {
-    struct fs *fs; /* NULL: it has not been used */
+    struct fs *fs; /* the file system of the pinned pages; NULL until the hold is first used */
     uint64_t id;
     struct segments kept;
     struct page_fetch *missing;
@@ -30,8 +30,9 @@ struct page_hold {
 };
 
 struct page_cache *page_cache_new(struct fs *fs, const struct toystore_op *file);
-struct page_cache *page_cache_ref(struct page_cache *cache); /* NULL stays NULL */
-void page_cache_unref(struct page_cache *cache);             /* may be NULL */
+/* Takes a reference to the cache and returns the cache. Accepts NULL. */
+struct page_cache *page_cache_ref(struct page_cache *cache);
+void page_cache_unref(struct page_cache *cache); /* Drops a reference to the cache. Accepts NULL. */
 bool page_cache_is_of(const struct page_cache *cache, const struct toystore_op *file);
 const struct toystore_op *page_cache_file(const struct page_cache *cache);
 
@@ -67,6 +68,7 @@ static inline bool page_hold_lacks(const struct page_hold *hold)
 void page_hold_fetch(struct page_hold *hold, waitq_fn *done, void *arg);
 /* Starts fetching the pages that `hold` lists as missing, without waiting, and frees `hold`. */
 void page_hold_prefetch(struct page_hold *hold);
-void page_hold_free(struct page_hold *hold); /* it can then be used again */
+/* Unpins the hold's pages, and empties the hold so that it can be used again. */
+void page_hold_free(struct page_hold *hold);
 
 #endif

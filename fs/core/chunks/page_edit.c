@@ -44,7 +44,7 @@ struct plan {
     struct page_cache *cache;
     const struct tree_edits *edits;
     struct page_hold *hold;
-    size_t pages, rows; /* of the leaves and the missing pages so far */
+    size_t pages, rows; /* leaves and missing pages planned for this round so far, and their rows */
     struct op_id until;
 };
 
@@ -146,7 +146,7 @@ struct old_page {
     struct slice rows;
     unsigned height;
     struct key_range range;
-    bool is_last; /* of its level */
+    bool is_last; /* true if this is the last page of its B-tree level */
 };
 
 /* Appends the edited rows of the page to `out`. The depth is at most FILE_HEIGHT_MAX. */

@@ -7,14 +7,14 @@
 #include "fs/core/chunks/page_tree.h"
 #include "fs/core/chunks/segments.h"
 
-/* The keys from `from` up to, but without, `until`. */
+/* A half-open range of B-tree keys: [from, until). */
 struct key_range {
     struct op_id from, until;
 };
 
 struct op_id key_after_all(void);
 
-/* The edits of one tree. */
+/* Callbacks that describe the edits to one of a file's B-trees (extents or chunk usage). */
 struct tree_edits {
     enum file_tree kind;
     bool (*touches)(void *arg, struct key_range range);
@@ -32,10 +32,10 @@ struct page_writer {
     /* False while older members read the file: the root of the extent tree then lists all leaves,
      * and the usage tree is not stored. */
     bool is_indexed;
-    size_t durable_max;          /* new pages are stored durably while `created` has fewer */
-    struct segments *created;    /* the uploads of the new pages */
-    struct piece_list *replaced; /* the pages that the tree no longer has */
-    struct page_hold *fresh;     /* keeps the new pages, which cannot be fetched yet */
+    size_t durable_max;          /* new pages are stored durably until `created` has this many */
+    struct segments *created;    /* output: the new pages, whose uploads have begun */
+    struct piece_list *replaced; /* output: the pages that the B-tree no longer refers to */
+    struct page_hold *fresh; /* pins the new pages in memory, because they cannot be fetched yet */
 };
 
 /* Shortens range->until to fit one page_edit_apply(), and adds the needed pages to `hold`. */

@@ -10,8 +10,9 @@
 
 /* The in-memory root of a B-tree of extents or of chunk usage. A zeroed tree is empty. */
 struct page_tree {
-    struct blob *root; /* its rows; NULL: empty */
-    unsigned height;   /* 0: the root is the only leaf, and nothing is stored */
+    struct blob *root; /* encoded entries of the root node; NULL: the tree is empty */
+    /* levels below the root; 0: the root is the only leaf, and no page is stored */
+    unsigned height;
     struct page_summary summary;
 };
 
@@ -20,7 +21,8 @@ struct file_range {
 };
 
 void page_tree_free(struct page_tree *tree);
-void page_tree_copy(struct page_tree *to, const struct page_tree *from); /* `to` is empty */
+/* Copies the B-tree's root into `to`, which must be empty. */
+void page_tree_copy(struct page_tree *to, const struct page_tree *from);
 /* Replaces the B-tree's root by a copy of `rows`, its encoded entries, which must be valid. */
 void page_tree_set(struct page_tree *tree, enum file_tree kind, unsigned height, struct slice rows);
 /* These return the number of child pages of the B-tree's root, and the child at `index`. */
@@ -32,10 +34,10 @@ struct file_page page_tree_page(const struct page_tree *tree, size_t index);
 enum find_result {
     FIND_NOTHING,
     FIND_FOUND,
-    FIND_UNKNOWN /* it needs a page that is not in memory */
+    FIND_UNKNOWN /* the lookup needs a page that is not in memory */
 };
 
-/* An extent tree, with the means to read it. */
+/* A file's B-tree, with the page cache and the hold (set of pinned pages) that lookups use. */
 struct tree_reader {
     const struct page_tree *tree;
     struct page_cache *cache;
@@ -46,7 +48,7 @@ struct tree_reader {
  * is the range of the missing page. */
 enum find_result page_tree_extent(struct tree_reader reader, struct file_range range,
                                   struct file_extent *ret, struct file_range *ret_span);
-/* Looks up all pages that overlap `range`. Returns true if they are in memory. */
+/* Returns true if all pages that overlap `range` are in memory. Adds missing ones to the hold. */
 bool page_tree_cover(struct tree_reader reader, struct file_range range);
 /* Sets *ret_end so that the file has no hole from `offset` to there; more data may follow. Needs
  * only pages with holes. Returns FIND_NOTHING if `offset` is in a hole. */
@@ -57,7 +59,8 @@ uint64_t page_tree_bytes(struct tree_reader reader, struct file_range range);
 /* Returns the end offset of the largest subtree at `offset` that both trees share, or `offset` if
  * the pages in memory show none. */
 uint64_t page_tree_shared_end(struct tree_reader one, struct tree_reader other, uint64_t offset);
-/* Finds the first leaf that ends after `offset` and whose fragmentation is at least `score`. */
+/* Finds the first leaf page that ends after `offset`, and has at least `score` adjoining extents
+ * per MiB of data. */
 enum find_result page_tree_scored_leaf(struct tree_reader reader, uint64_t offset, uint64_t score,
                                        struct file_page *ret);
 /* Looks up how much of `chunk` the file uses, in the file's tree of chunk usage. */

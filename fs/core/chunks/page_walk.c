@@ -9,12 +9,12 @@ enum { BATCH_PAGES = 16 };
 
 struct page_walk {
     struct fs *fs;
-    struct extent_map map; /* only its trees */
+    struct extent_map map; /* copy of the file's extent map, with only its B-trees */
     enum page_walk_scope scope;
     bool has_begun;
-    struct buf unread;  /* a stack of index rows */
-    size_t batch_count; /* the rows on top of it that are being read */
-    struct map chunks;  /* the set of those that extents have referred to */
+    struct buf unread;  /* stack of the index rows of pages that are yet to be read */
+    size_t batch_count; /* number of rows on top of `unread` whose pages are being read */
+    struct map chunks;  /* set of the chunks that the extents read so far refer to */
     struct page_hold hold;
     struct piece_list *listed;
     waitq_fn *done;

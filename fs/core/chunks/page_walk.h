@@ -7,13 +7,14 @@
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/piece_list.h"
 
-enum page_walk_scope { WALK_ALL, WALK_UNSYNCED /* leaves out what is known to be durable */ };
+enum page_walk_scope { WALK_ALL, WALK_UNSYNCED /* skips pages known to be durable */ };
 
 struct page_walk;
 
 struct page_walk *page_walk_new(struct fs *fs, const struct extent_map *map,
                                 enum page_walk_scope scope);
-void page_walk_free(struct page_walk *walk); /* may be NULL; not during page_walk_next() */
+/* Frees the walk. Accepts NULL. No page_walk_next() may be in progress. */
+void page_walk_free(struct page_walk *walk);
 bool page_walk_is_over(const struct page_walk *walk);
 /* Appends the file's next batch of pages and chunks to `ret`. Returns true if that needed no fetch;
  * otherwise calls `done` with 0 or an error of page_hold_fetch(). The walk can go on after an

@@ -1,4 +1,5 @@
-/* reclaim_priv: the state that the files of reclamation share. reclaim.c has the rules. */
+/* reclaim_priv: the queues of *garbage*: chunks and pages of replaced file versions that wait for
+ * deletion. reclaim.c has the rules. The *census* (open/census.h) reads which files are open. */
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_PRIV_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_PRIV_H
 
@@ -11,33 +12,40 @@
 #include "base/heap.h"
 
 enum {
-    RECLAIM_DELAY_MS = 5000, /* without a census */
-    RECLAIM_JOIN_MS = 1000,  /* what versions of a file leave in this time goes together */
+    /* grace period before unused chunks are deleted, if open files are not tracked */
+    RECLAIM_DELAY_MS = 5000,
+    /* garbage from versions of one file within this time is deleted together */
+    RECLAIM_JOIN_MS = 1000,
     RECLAIM_STEP_MS = 1000,
-    RECLAIM_GATHER_MS = 500, /* remains that fall due within this time share their SYNCs */
-    RECLAIM_OPEN_MAX = 16,   /* reads and deletes in flight */
-    RECLAIM_SYNCS_MAX = 16,  /* SYNCs and puts of garbage lists in flight */
-    RECLAIM_BATCH_MAX = 64,  /* file records in one SYNC */
-    RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
-    RECLAIM_TRIES = 12,      /* for one version's garbage, which takes about ten minutes */
+    RECLAIM_GATHER_MS = 500, /* garbage that falls due within this time shares its SYNC requests */
+    RECLAIM_OPEN_MAX = 16,   /* limit on reads and deletes in flight */
+    RECLAIM_SYNCS_MAX = 16,  /* limit on SYNCs and puts of garbage lists in flight */
+    RECLAIM_BATCH_MAX = 64,  /* limit on file records in one SYNC */
+    /* limit on the keys of one SYNC, plus those of one page, so that it fits a frame */
+    RECLAIM_KEYS_MAX = 2000,
+    RECLAIM_TRIES = 12, /* attempts to delete one version's garbage; about ten minutes in all */
     RECLAIM_PAUSE_MAX_MS = 60000,
-    RECLAIM_BEHIND_OVERDUE = 1024,   /* overdue remains at which calls are delayed */
-    RECLAIM_BEHIND_PIECES = 1 << 18, /* or pieces of all remains */
+    /* calls that make garbage are throttled once this many `struct remains` are overdue */
+    RECLAIM_BEHIND_OVERDUE = 1024,
+    /* calls that make garbage are throttled once this many chunks and pages await deletion */
+    RECLAIM_BEHIND_PIECES = 1 << 18,
     RECLAIM_OVERDUE_MAX = 16384
 };
 
 /* The queues of a file system's garbage (struct remains). Exists only while there is garbage. */
 struct backlog {
-    struct heap waiting;  /* remains, by the time at which they are examined next */
-    struct list to_ask;   /* due remains that wait for the census */
-    struct list to_store; /* due remains that need a garbage list */
-    struct list to_sync;  /* due remains that need a SYNC */
-    struct list ready;    /* due remains that need a read or a delete */
-    struct list unnamed;  /* remains for which reclaim_unnamed_wait() waits */
-    struct map files;     /* file record key -> struct list of its remains, oldest first */
-    size_t overdue;       /* remains */
-    unsigned syncs;       /* in flight */
-    uint64_t gathered_ns; /* remains that were due by then are examined; later ones wait */
+    /* garbage (struct remains), ordered by the time at which it is examined next */
+    struct heap waiting;
+    struct list to_ask;   /* due garbage that waits for a check of the cluster's open files */
+    struct list to_store; /* due garbage that must be stored in a garbage list, for the collector */
+    struct list to_sync;  /* due garbage whose replacing file version needs a SYNC */
+    struct list ready;    /* due garbage whose next step is a read of the file record or a delete */
+    /* garbage that no file record has referred to, and that reclaim_unnamed_wait() waits for */
+    struct list unnamed;
+    struct map files; /* file record key -> struct list of its remains, oldest first */
+    size_t overdue;   /* number of `struct remains` that are due for deletion and not deleted yet */
+    unsigned syncs;   /* SYNCs and puts of garbage lists in flight */
+    uint64_t gathered_ns; /* cutoff time of the current batch: garbage that falls due later waits */
     struct reclaim_throttle throttle;
     struct census_wait census;
 };
@@ -56,37 +64,50 @@ struct remains {
     struct fs *fs;
     struct backlog *backlog;
     struct heap_node waiting;
-    struct list queued;       /* in a queue of the backlog; never while it is in the heap */
-    struct list of_file;      /* in `files`, unless it is unnamed */
-    struct list unnamed_link; /* in `unnamed` */
+    /* link in one of the backlog's queues; never linked while in the heap `waiting` */
+    struct list queued;
+    /* link in the file's list in backlog->files; not linked if `unnamed` is set */
+    struct list of_file;
+    struct list unnamed_link; /* link in backlog->unnamed */
     struct toystore_op file;
-    uint64_t begun_ns; /* when the first version was replaced */
-    uint64_t since_ns; /* when the last version was replaced */
-    uint64_t made_ns;  /* its grace period begins; differs from `since_ns` if it was adopted */
+    uint64_t begun_ns; /* when the oldest file version in this garbage was replaced */
+    uint64_t since_ns; /* when the newest file version in this garbage was replaced */
+    /* start of the grace period before deletion; `since_ns`, except after reclaim_adopt() */
+    uint64_t made_ns;
     uint64_t due_ns;
-    enum { READERS_UNKNOWN, READERS_NONE, READERS_SOME } readers; /* by the census */
+    /* whether an open file of any member still needs this garbage */
+    enum { READERS_UNKNOWN, READERS_NONE, READERS_SOME } readers;
     struct replaced_versions versions;
-    uint64_t bytes;     /* as in struct replaced_record */
-    struct blob *key;   /* likewise; may be NULL */
-    uint64_t unused_us; /* the stamp of the version that was last read; 0: unknown */
-    waitq_fn *done;     /* of reclaim_collect(), or NULL */
+    uint64_t bytes;     /* bytes of file data in this garbage */
+    struct blob *key;   /* a name that the file has or had; may be NULL */
+    uint64_t unused_us; /* timestamp of the file record version that was last read; 0: unknown */
+    waitq_fn *done;     /* completion callback of reclaim_collect(); NULL: none */
     void *done_arg;
-    struct extent_map needed; /* of the replacing version, which may not be durable yet */
+    /* extent map of the replacing file version, which may not be durable yet */
+    struct extent_map needed;
     struct list garbage;
-    struct toystore_op durable_record; /* the replacing version, to be made durable; none: the
-                                          version that a quorum shows */
-    struct toystore_op record;         /* the newest replacing version that this mount has put */
-    bool own;                          /* `record` is known to name none of the garbage */
-    struct segments asked;             /* the part of `needed` that the current SYNC covers */
-    struct toystore_op asked_record;   /* `record` when the current read began */
-    unsigned open;                     /* requests in flight */
+    /* replacing version of the file record, to be made durable; none: whichever version a quorum
+     * returns */
+    struct toystore_op durable_record;
+    /* newest replacing version of the file record that this mount has put */
+    struct toystore_op record;
+    bool own; /* true if the version `record` is known to refer to none of this garbage */
+    /* chunks and pages of the replacing version that the current SYNC covers */
+    struct segments asked;
+    /* value of `record` when the current read of the file record began */
+    struct toystore_op asked_record;
+    unsigned open; /* number of store requests in flight for this garbage */
     unsigned tries;
-    bool is_overdue; /* it has been due, and no open file needs it */
-    bool asked_all;  /* `asked` is all that is left to sync */
-    bool unnamed;    /* no stored version has ever named the garbage */
-    bool anchored;   /* this mount has durably put a version that uses none of the garbage */
-    bool synced;     /* a SYNC of the replacing version has succeeded */
-    bool durable;    /* that version outlasted its SYNC, so the garbage may be deleted */
+    bool is_overdue; /* true once the garbage is due for deletion and no open file needs it */
+    /* true if the current SYNC covers all remaining data of the replacing version */
+    bool asked_all;
+    bool unnamed; /* true if no stored file version has ever referred to this garbage */
+    /* true if this mount has durably put a file version that uses none of the garbage */
+    bool anchored;
+    bool synced; /* true if a SYNC of the replacing file version has succeeded */
+    /* true if the replacing version was still current after its SYNC, so the garbage may be
+     * deleted */
+    bool durable;
 };
 
 /* ---- reclaim_backlog.c ---- */
@@ -114,12 +135,14 @@ void remains_state(struct state_io *io, struct remains *remains);
 
 /* ---- reclaim_readers.c ---- */
 
-/* Returns true if garbage waits for the census. */
+/* Returns true if garbage is deleted only after a check of the cluster's open files (the
+ * census). */
 bool reclaim_heeds_readers(const struct fs *fs);
-/* Asks the census about backlog->to_ask, unless that is under way. Its result calls reclaim_run().
- */
+/* Starts a check of whether open files need the garbage in backlog->to_ask, unless one is in
+ * progress. Its completion calls reclaim_run(). */
 void reclaim_ask_for_readers(struct fs *fs, struct backlog *backlog);
-/* Starts the put of a garbage list from backlog->to_store. Its result calls reclaim_run(). */
+/* Starts storing garbage from backlog->to_store in a garbage list, for the collector to delete
+ * later. The put's completion calls reclaim_run(). */
 void reclaim_store_next_list(struct fs *fs, struct backlog *backlog);
 
 /* ---- reclaim_requests.c: each starts one request, whose result calls reclaim_run() ---- */

@@ -1,5 +1,6 @@
 /* reclaim_readers: finds out whether an open file of any member keeps some garbage, and stores the
- * garbage that cannot be deleted yet in garbage lists, for the collector (PROTOCOL 28). */
+ * garbage that cannot be deleted yet in garbage lists, for the collector
+ * (protocol/open-files.md#reclaiming). */
 #include "fs/core/chunks/reclaim_priv.h"
 #include "fs/core/open/signal.h"
 

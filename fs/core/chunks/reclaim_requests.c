@@ -54,12 +54,12 @@ static void pages_on_synced(void *arg, int error)
 /* Syncs the replacing file version's extent pages outside a batch: they may need many requests. */
 static void sync_pages(struct remains *remains)
 {
-    struct firm *firm = firm_new(remains->fs);
+    struct firm *sync_set = firm_new(remains->fs);
     list_remove(&remains->queued);
     remains->backlog->syncs++;
     remains->open++;
-    firm_map(firm, &remains->needed);
-    firm_attempt(firm, pages_on_synced, remains);
+    firm_map(sync_set, &remains->needed);
+    firm_attempt(sync_set, pages_on_synced, remains);
 }
 
 /* One SYNC request for the replacing versions of several files. */

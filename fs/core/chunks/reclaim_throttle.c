@@ -7,7 +7,7 @@ enum { THROTTLE_WAIT_MAX_MS = 1000, THROTTLE_REMOVED_PER_ADDED = 2 };
 
 struct delayed_call {
     struct list link;
-    uint64_t removed; /* the throttle's count at which it continues */
+    uint64_t removed; /* the call resumes when throttle->removed reaches this value */
     void (*resume)(void *arg);
     void *arg;
 };

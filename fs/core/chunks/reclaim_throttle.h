@@ -11,9 +11,10 @@
 
 struct reclaim_throttle {
     struct fs *fs;
-    uint64_t added, removed; /* pieces that have entered and left the backlog */
-    uint64_t charged;        /* `added` when the last call passed or began to wait */
-    struct list calls;       /* oldest first */
+    /* total chunks and pages that were queued for deletion, and that have left the queue */
+    uint64_t added, removed;
+    uint64_t charged; /* value of `added` when the last call passed the throttle or began to wait */
+    struct list calls; /* the delayed calls, oldest first */
     uint64_t timer;
 };
 

@@ -5,8 +5,9 @@
 
 struct visit {
     struct page_walk *walk;
-    struct piece_list *all; /* NULL: a search */
-    struct map listed;      /* the chunks of the record itself; in a search, the wanted pieces */
+    /* output list of all chunks and pages; NULL when searching for given ones */
+    struct piece_list *all;
+    struct map listed; /* the chunks of the record itself; in a search, the wanted pieces */
     struct piece_list batch;
     int result;
     waitq_fn *done;

@@ -13,50 +13,67 @@
 
 enum { PROGRESS_SLOTS = 64 };
 
-/* This module's state for one file system. */
+/* A file system's state for chunk transfers, syncs and the deletion of garbage. */
 struct chunks {
-    unsigned sending; /* uploads that have left `send_queue` */
+    unsigned sending; /* number of uploads that have left `send_queue` and not ended yet */
     size_t sending_bytes;
-    /* One of those waits in the transfer queue. Only one does, so file systems take turns. */
+    /* True if an upload waits in the transfer queue. Only one does, so file systems take turns. */
     bool is_send_waiting;
-    struct transfer_queues own_transfers; /* see chunks_transfers() */
+    /* transfer queues to use if the process has no shared ones */
+    struct transfer_queues own_transfers;
     struct window send_window;
-    struct chunk_latency send_latency, fetch_latency; /* of large chunks */
-    struct list send_queue;                           /* uploads that have not started */
-    struct fs_memory *memory, own_memory; /* `memory` is `own_memory`, or the backend's budget */
-    struct map durable;        /* versions of names and records that a sync has covered (firm.c) */
-    uint64_t firm_again_ns;    /* replicas count as unavailable until then; see firm_try() */
-    struct list sync_holds;    /* see firm_hold() */
-    struct waitq sync_waiters; /* syncs that wait for a hold */
-    struct list garbage;       /* left by replaced versions, oldest first (reclaim.c) */
-    struct list unnamed;       /* stored segments that were released before a record used them */
-    struct waitq unnamed_waiters; /* see reclaim_unnamed_wait() */
-    uint64_t compact_again_ns;    /* no compaction starts before then (compaction.c) */
-    struct map settling;          /* link cleanups that others may join, by file record key */
-    uint64_t progress_ns[PROGRESS_SLOTS]; /* see chunks_note_progress() */
+    /* lowest recent upload and download latency of large chunks */
+    struct chunk_latency send_latency, fetch_latency;
+    struct list send_queue; /* uploads that have not started */
+    /* memory budget in use: the backend's shared one, or else `own_memory` */
+    struct fs_memory *memory, own_memory;
+    /* versions of directory entries and file records that are known to be durable */
+    struct map durable;
+    /* after a failed sync, optional syncs are skipped until this time; see firm_try() */
+    uint64_t firm_again_ns;
+    /* renames in progress that delay syncs of their names (struct firm_hold) */
+    struct list sync_holds;
+    struct waitq sync_waiters; /* syncs that wait for a rename in `sync_holds` to finish */
+    /* chunks of replaced file versions to delete (struct remains), oldest first */
+    struct list garbage;
+    struct list unnamed; /* stored segments that were released before a record used them */
+    /* callers of reclaim_unnamed_wait(), which wait for never-used chunks to be deleted */
+    struct waitq unnamed_waiters;
+    uint64_t compact_again_ns; /* no compaction starts before this time (compaction.c) */
+    /* running cleanups after unlinks, which later unlinks may join; by file record key */
+    struct map settling;
+    /* when an upload, sync or page job of a file last advanced; files may share a slot */
+    uint64_t progress_ns[PROGRESS_SLOTS];
     struct last_bucket last_bucket;
     struct name_sync name_sync;
-    struct reclaim_throttle cleanup_throttle; /* counts link cleanups; see links_delay() */
-    unsigned names_in_record;                 /* NAMES_IN_RECORD, except in tests */
-    unsigned burials, reclaiming;             /* link cleanups, and reclaim requests, in flight */
-    bool is_reclaim_held;                     /* see reclaim_hold() */
+    /* delays unlinks while too many of their cleanups are unfinished (links_delay()) */
+    struct reclaim_throttle cleanup_throttle;
+    /* hard links that a file record lists itself; NAMES_IN_RECORD, except in tests */
+    unsigned names_in_record;
+    /* numbers of cleanups after unlinks, and of garbage deletion requests, in flight */
+    unsigned burials, reclaiming;
+    bool is_reclaim_held; /* true while reclaim_hold() has suspended the deletion of garbage */
     uint64_t timer;
-    void (*finished)(void *arg); /* see reclaim_finish() */
+    /* callback of reclaim_finish(): all garbage deletions and link cleanups have ended */
+    void (*finished)(void *arg);
     void *arg;
 };
 
-struct chunks *chunks_new(struct fs_memory *memory); /* NULL: use a private budget */
+/* Creates a file system's chunk state. If `memory` is NULL, it gets a private memory budget. */
+struct chunks *chunks_new(struct fs_memory *memory);
 /* Returns the transfer queues of the process, or else of this file system. */
 struct transfer_queues *chunks_transfers(struct fs *fs);
 /* Returns how many bytes of uploads the file system may have in flight now. */
 size_t chunks_send_window(struct fs *fs);
 
-/* Notes that a job whose work grows with the file has advanced: an upload, a sync, or the reading
- * or rewriting of its pages. Deadlines count from then. Files may share such a note. */
+/* Records progress of a job whose work grows with the file: an upload, a sync, or the reading or
+ * rewriting of its pages. Deadlines count from the last progress. Several files may share one
+ * timestamp. */
 void chunks_note_progress(struct fs *fs, const struct toystore_op *file);
 uint64_t chunks_progress_ns(const struct fs *fs, const struct toystore_op *file);
 
-/* How a file's new chunks are stored. LAYOUT_DEFAULT makes copies, but shares any chunk. */
+/* Storage class of a file's new chunks. LAYOUT_DEFAULT stores replicated copies, but a clone may
+ * share a chunk of any layout. */
 struct chunk_class {
     enum { LAYOUT_DEFAULT, LAYOUT_COPIES, LAYOUT_CODED } layout;
     bool uncompressed;
@@ -72,13 +89,15 @@ uint64_t chunk_class_format(struct chunk_class class, size_t size);
 /* The uploads of one file. They may outlive the open file. */
 struct outbox {
     unsigned refs;
-    size_t unsent; /* bytes that are in memory only */
-    int failed;    /* error of a failed upload, for the next caller */
+    size_t unsent; /* written bytes of the file that are only in memory so far */
+    int failed;    /* negative errno of a failed upload, to report to the next caller; 0: none */
 
-    /* See classes/classes.h. */
+    /* Storage class of the file's new chunks (classes/classes.h). */
     struct chunk_class class;
-    struct blob *directory;  /* the prefix whose class applies; NULL: that of the file's name */
-    uint64_t first_write_ns; /* to the file while it was large; 0: none yet */
+    /* key prefix of the directory whose storage class applies; NULL: the file's parent */
+    struct blob *directory;
+    /* time of the first write while the file was large enough for chunks; 0: none yet */
+    uint64_t first_write_ns;
 };
 
 struct outbox *outbox_new(void);
@@ -90,7 +109,8 @@ void outbox_add(struct fs *fs, struct outbox *outbox, size_t bytes);
  * memory, and wakes the writers that wait for memory. */
 void outbox_sent(struct fs *fs, struct outbox *outbox, size_t bytes);
 
-void segment_key(const struct segment *segment, struct file_key *ret); /* it must have a chunk id */
+/* Builds the store key of a segment, which must have a chunk id. */
+void segment_key(const struct segment *segment, struct file_key *ret);
 /* Uploads the segment as a chunk of `file`, under a new id. If its shards cannot be stored, it is
  * stored as copies under yet another id. */
 void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
@@ -112,7 +132,7 @@ void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *ar
                    void *arg);
 /* Frees the in-memory copy of a stored segment. */
 void segment_forget(struct segment *segment);
-/* Drops the cached copy of a segment that a sequential reader has left behind. */
+/* Drops the cached data of a segment that a sequential reader has finished with. */
 void segment_passed(struct fs *fs, struct segment *segment);
 void segment_wait(struct segment *segment, void (*done)(void *arg, int error), void *arg);
 

@@ -17,7 +17,8 @@ struct fs;
 
 enum {
     TRANSFER_LIMIT_MIN = 1 << 20,
-    TRANSFER_LIMIT_FIRST = 4 << 20, /* before a measurement, and at most this after a pause */
+    /* bytes in flight before the link is measured; also the cap after an idle period */
+    TRANSFER_LIMIT_FIRST = 4 << 20,
     TRANSFER_LIMIT_MAX = WINDOW_BYTES_MAX
 };
 
@@ -25,17 +26,20 @@ enum transfer_class { TRANSFER_SHORT, TRANSFER_LONG, TRANSFER_CLASSES };
 
 struct transfer_queue {
     size_t limit_bytes;  /* no transfer starts while this much is in flight */
-    size_t flying_bytes; /* of `flying` */
-    struct list flying;  /* oldest first */
+    size_t flying_bytes; /* total size of the transfers in flight */
+    struct list flying;  /* the transfers in flight, oldest first */
     struct list waiting[TRANSFER_CLASSES];
-    int64_t short_lead_bytes; /* started of the short class, less the long, while both waited */
+    /* bytes started from the short queue minus those from the long one, while both had waiters */
+    int64_t short_lead_bytes;
     bool is_advancing;
 
-    uint64_t delivered_bytes; /* of all transfers that have succeeded */
+    uint64_t delivered_bytes; /* total size of all transfers that have succeeded */
     struct chunk_latency latency;
-    uint64_t last_took_ns; /* of the last transfer that was slow, or 0 */
+    uint64_t last_took_ns; /* duration of the last transfer that exceeded the target time, or 0 */
     uint64_t moved_ns;     /* when a transfer last started or ended */
-    uint64_t probe_timer;  /* in the file system of the first of `flying`; 0: none */
+    /* timer that starts another transfer if those in flight hang; 0: none. It belongs to the file
+     * system of the oldest one. */
+    uint64_t probe_timer;
 };
 
 struct transfer_queues {
@@ -50,10 +54,12 @@ struct chunk_transfer {
      * deadline. */
     void (*start)(struct chunk_transfer *transfer, unsigned deadline_ms);
 
-    struct transfer_queue *queue; /* NULL: it is too small to count */
-    struct list link;             /* not linked once it has been overtaken */
-    uint64_t since_ns;            /* of its wait, and then of its request */
-    size_t ahead_bytes;           /* in flight at its start, with itself */
+    /* the queue that counts this transfer; NULL if the transfer is too small to count */
+    struct transfer_queue *queue;
+    /* in the queue's waiting or in-flight list; not linked once the transfer is overtaken */
+    struct list link;
+    uint64_t since_ns;  /* when the transfer was queued; once it has started, when it was sent */
+    size_t ahead_bytes; /* bytes in flight when this transfer started, including its own */
     uint64_t delivered_before_bytes;
 };
 

@@ -12,12 +12,13 @@ enum { WINDOW_BYTES_MAX = 32 << 20 };
 
 /* The lowest recent latency of a chunk request. Starts zeroed, as does struct window. */
 struct chunk_latency {
-    uint64_t lowest_ns; /* 0: none */
+    uint64_t lowest_ns; /* lowest recent latency of a chunk request; 0: not measured yet */
     uint64_t measured_at_ns;
 };
 
 struct window {
-    uint64_t moved_bytes[2]; /* in this period of one latency, and the one before */
+    /* bytes transferred in the current and the previous period, each one latency long */
+    uint64_t moved_bytes[2];
     uint64_t period_began_ns;
 };
 
