@@ -19,23 +19,25 @@ enum { CLASS_ON = 1, CLASS_OFF = 2 };
 
 /* For each setting, its name and the words of its values. */
 extern const char *const class_words[CLASS_SETTINGS][3];
-/* Returns CLASS_INHERITED if `word` is NULL or no value of the setting. */
+/* Parses `word` as a value of a storage class setting. Returns CLASS_INHERITED if `word` is NULL or
+ * invalid. */
 uint8_t class_value_of(enum class_setting setting, const char *word);
 
 struct class_item {
     struct op_id file;   /* the directory's FILEID */
-    struct slice prefix; /* of the keys of its entries */
-    struct slice path;   /* at the time when the class was set; only for display */
+    struct slice prefix; /* key prefix of the directory's entries */
+    struct slice path;   /* the directory's path when its storage class was set; only for display */
     uint8_t settings[CLASS_SETTINGS];
 };
 
 struct class_list {
-    struct class_item *items; /* owned; their slices are borrowed */
+    /* array of classes, owned by the list; the slices in them are borrowed */
+    struct class_item *items;
     size_t count;
 };
 
-/* Returns false, and an empty list, if `bytes` is malformed or has a setting that this version does
- * not know. The items borrow from `bytes`. */
+/* Decodes the stored list of storage classes. Returns false, and an empty list, if `bytes` is
+ * malformed or has a setting that this version does not know. The items borrow from `bytes`. */
 bool class_list_decode(struct slice bytes, struct class_list *ret);
 void class_list_encode(struct buf *out, const struct class_list *list);
 void class_list_free(struct class_list *list);

@@ -11,11 +11,11 @@ enum { WRITER_WAIT_MS = 1000 };
 
 struct classes {
     struct blob *value;
-    struct class_list list; /* borrows from `value` */
+    struct class_list list; /* the decoded storage classes; borrows from `value` */
     struct map by_prefix;
     bool reading;
-    uint64_t read_ns; /* when the last read ended; 0: never */
-    int error;        /* of that read */
+    uint64_t read_ns; /* when the last read of the list ended; 0: never */
+    int error;        /* negative errno of the last read of the list, or 0 */
     struct waitq waiting;
 };
 

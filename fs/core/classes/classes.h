@@ -11,14 +11,14 @@
 void classes_new(struct fs *fs);
 void classes_free(struct fs *fs);
 
-/* Call before writing to the content up to offset `end`. Returns true if the list must be read
- * first, and then calls `go` when that has ended, successfully or not. */
+/* Call before writing to the open file up to offset `end`. Returns true if the list of storage
+ * classes must be read first, and then calls `go` when that read has ended, successfully or not. */
 bool classes_wait(struct content *content, uint64_t end, waitq_fn *go, void *arg);
-/* Like classes_wait(), but always reads the list, and passes `go` the error of that read. */
+/* Reads the list of storage classes from the store, and calls `go` with the error of that read. */
 void classes_read(struct fs *fs, waitq_fn *go, void *arg);
 /* Returns true if the directory with this prefix has a class of its own in the cached list. */
 bool classes_is_set(struct fs *fs, struct slice directory);
-/* Makes the content's next chunks follow the class of its directory in the cached list. */
+/* Gives the open file's next chunks the storage class of its directory, from the cached list. */
 void classes_apply(struct content *content);
 
 #endif
