@@ -12,9 +12,10 @@
 
 struct ascent {
     struct confinement *confinement;
-    struct slice prefix;     /* owned: of the entries of the directory being checked */
-    struct inode *directory; /* held: that directory, once it is known */
-    struct slice key;        /* owned: its presumed name */
+    struct slice prefix; /* key prefix of the directory being checked; owned */
+    /* reference to the inode of the directory being checked, once it is known */
+    struct inode *directory;
+    struct slice key; /* presumed key of the directory being checked; owned */
     unsigned depth, moves;
     confine_done_fn *done;
     void *arg;

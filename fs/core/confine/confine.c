@@ -12,12 +12,13 @@ struct admission {
     uint8_t state;
     struct fs *fs;
     struct confinement *confinement;
-    struct inode *inode; /* held; NULL until the handle is resolved */
+    /* reference to the inode being checked; NULL until the file handle is resolved */
+    struct inode *inode;
     struct list untried; /* struct name: keys of entries, and of records that list more names */
-    struct slice key;    /* owned: the one being tried */
-    uint64_t read_ns;    /* when its entry was requested */
+    struct slice key;    /* the key that is being tried; owned */
+    uint64_t read_ns;    /* when the entry at `key` was requested */
     unsigned moves;
-    bool lacks_directory; /* a walk has ended at a directory whose name is unknown */
+    bool lacks_directory; /* true if a walk has ended at a directory whose name is unknown */
     bool has_discovered;
     int error;
     confine_done_fn *done;

@@ -1,5 +1,5 @@
 /* confine: decides whether a node is inside one directory, the *top* of an export. File handles
- * name nodes without a path, so a bind mount alone keeps nobody inside.
+ * name nodes without a path, so a bind mount alone does not confine a client.
  *
  * A directory is inside if a walk up its parents reaches the top. A file is inside if one of its
  * names is. No verdict is cached: each check reads the entries again, with a strict quorum, and the

@@ -12,8 +12,9 @@ enum {
 
 struct confinement {
     struct fs *fs;
-    struct inode *top;                    /* held */
-    struct inode *kept[CONFINE_KEPT_MAX]; /* held: a ring; see confine_keep() */
+    struct inode *top; /* the exported directory, to which requests are confined; a reference */
+    /* ring of references to directory inodes that confine_keep() has pinned */
+    struct inode *kept[CONFINE_KEPT_MAX];
     size_t kept_next;
 };
 

@@ -12,9 +12,9 @@ enum { DIRECTORIES_MAX = 500, ENTRIES_MAX = 20000, PAGE_ENTRIES = 1000 };
 
 struct discovery {
     struct confinement *confinement;
-    struct slice keys[DIRECTORIES_MAX]; /* owned: of the directories that were listed as entries */
+    struct slice keys[DIRECTORIES_MAX]; /* keys of the subdirectories found so far; owned */
     size_t count, visited, entries;
-    struct slice prefix; /* owned: of the directory being listed */
+    struct slice prefix; /* key prefix of the directory being listed; owned */
     confine_done_fn *done;
     void *arg;
 };
