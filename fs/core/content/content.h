@@ -15,17 +15,21 @@
 
 /* A version of a file as the store has it. */
 struct published {
-    uint64_t at_ns;          /* when it was known to be the newest; see chunks/reclaim.c */
-    bool born;               /* the file exists in the store */
-    bool reference;          /* its data is in a file record */
-    bool name_pending;       /* the entry does not refer to that record until a publication ends */
-    struct toystore_op file; /* the FILEID in its directory entry */
+    uint64_t at_ns; /* when this version was known to be the file's newest; see chunks/reclaim.c */
+    bool born;      /* true if the file exists in the store */
+    /* true if the file has a file record; false if its data is in the directory entry */
+    bool reference;
+    /* true until a publication makes the directory entry refer to the file record */
+    bool name_pending;
+    struct toystore_op file; /* the FILEID in the file's directory entry */
     struct toystore_op name_op, record_op;
-    struct toystore_op made_from; /* see chunks/file_record.h */
-    struct blob *extra, *equal;   /* of the entry, as in struct seen */
-    struct blob **names;          /* of the file record */
+    /* version of the inline file from which the file record was made */
+    struct toystore_op made_from;
+    /* the directory entry's `extra` metadata, and the op ids of its identical siblings */
+    struct blob *extra, *equal;
+    struct blob **names; /* keys of the hard links that the file record lists */
     size_t name_count;
-    size_t sure_count; /* as in struct file_record */
+    size_t sure_count; /* number of leading `names` that are known to refer to the file */
     struct image image;
 };
 
@@ -33,7 +37,7 @@ struct published {
 struct contents {
     struct list all;
     uint64_t loss_told_ns; /* when a failed publication was last logged */
-    size_t losses_untold;  /* failures since then that were not logged */
+    size_t losses_untold;  /* failed publications that were not logged since `loss_told_ns` */
 };
 
 /* The threads whose changes are in the log. A process that releases a lock publishes the files that
@@ -42,92 +46,119 @@ enum { CHANGERS_MAX = 8 };
 struct changers {
     uint32_t threads[CHANGERS_MAX];
     size_t count;
-    bool anybody; /* an unknown thread, or too many: every process counts as a changer */
+    /* true after an unknown thread, or too many: every process then counts as a writer */
+    bool anybody;
 };
 
-/* Where a content comes from. */
+/* Whether an open file was loaded from the store or newly created by this mount. */
 enum content_origin {
-    ORIGIN_STORED,   /* it was loaded from the store, or has been synced */
-    ORIGIN_CREATED,  /* it was created through this content, and never synced */
-    ORIGIN_ABANDONED /* the same, but its creation failed; only a new change tries again */
+    ORIGIN_STORED,   /* the file was loaded from the store, or has been synced */
+    ORIGIN_CREATED,  /* the file was created by this mount, and never synced */
+    ORIGIN_ABANDONED /* storing the new file has failed; only a further change tries again */
 };
 
 /* Whether the tail segment may be packed when it is full (content/pack.h). */
 enum packing {
-    PACK_TAIL,      /* it may */
-    PACK_NEXT_TAIL, /* part of it is being published, so only the next one may */
-    PACK_NOTHING    /* the log after `frozen` has more than writes at fixed offsets */
+    PACK_TAIL, /* the segment that takes new writes may be repacked in file order once it is full */
+    /* part of the current segment is being published, so only the next may be repacked */
+    PACK_NEXT_TAIL,
+    PACK_NOTHING /* no repacking: the pending changes are not all writes at fixed offsets */
 };
 
-/* Only this module assigns to the members. content_invariant() relates them. */
+/* An open regular file: its published version (`base`), the `log` of local changes, and the
+ * resulting `view`. Only this module assigns to the members. content_invariant() relates them. */
 struct content {
     struct fs *fs;
     struct list link;    /* in fs->contents->all */
-    struct inode *inode; /* its owner */
+    struct inode *inode; /* the inode that owns this content */
     unsigned refs;
 
-    /* Its identity. */
-    struct slice key;        /* owned: the name under which it is published; empty: none */
-    struct toystore_op file; /* FILEID; differs from the base's if another file shares that */
-    enum name_state name;    /* changed only by content_name_event() */
-    bool removed;            /* this mount has removed one of its names */
-    uint64_t doomed_ns;      /* file with a record: when its last known name was removed; or 0 */
-    struct rename_pin *pin;  /* its inode's */
+    /* The file's identity. */
+    /* key of the directory entry under which the file is published; owned; empty: none */
+    struct slice key;
+    struct toystore_op file; /* FILEID; differs from base.file if another file shares that id */
+    /* whether the file still has a name; changed only by content_name_event() */
+    enum name_state name;
+    bool removed; /* true if this mount has removed one of the file's names */
+    /* when the last known name of a file with a file record was removed; otherwise 0 */
+    uint64_t doomed_ns;
+    struct rename_pin *pin; /* the inode's count of local renames in progress, with their waiters */
     enum content_origin origin;
-    int64_t made_ns; /* when this mount created it */
+    int64_t made_ns; /* wall time at which this mount created the file */
 
     /* The published version. */
     bool loaded;
-    struct waitq load_waiters; /* not empty exactly while a version is being loaded */
-    uint64_t known_ns;         /* a read that started before this has no newer version */
-    uint64_t put_ns;           /* a read that started before this may predate our last put */
+    /* callers that wait for a version to load; empty exactly if none is loading */
+    struct waitq load_waiters;
+    /* a store read that started before this time cannot return a newer version than `base` */
+    uint64_t known_ns;
+    /* a store read that started before this time may miss this mount's last put of the file */
+    uint64_t put_ns;
     struct published base;
-    struct announcement announcement; /* keeps the chunks of the base */
-    bool has_logged_freed;            /* see content/renew.c */
+    /* announces the file as open, so that the chunks of `base` are not deleted */
+    struct announcement announcement;
+    bool has_logged_freed; /* true once it was logged that this open file's data has been freed */
 
     /* Local changes. */
-    struct image view; /* the base with the log applied */
+    struct image view; /* the file as local programs see it: `base` with `log` applied */
     struct changes log;
-    size_t frozen;              /* leading log entries that are being published */
-    uint64_t logged, published; /* changes so far; those that no longer await publication */
-    uint64_t closed;            /* a close has returned without publishing the changes up to this */
-    uint64_t initial;           /* see content_defer_initial_attributes() */
-    uint64_t lost_from, lost;   /* the changes in (lost_from, lost] were the last to be lost */
-    uint64_t unwatched;         /* no program would learn of the loss of the changes up to this */
+    size_t frozen; /* number of leading log entries that are being published */
+    /* numbers of changes ever logged, and of those that no longer await publication */
+    uint64_t logged, published;
+    /* a close has returned without publishing the changes up to this sequence number */
+    uint64_t closed;
+    /* sequence number of the last change that content_defer_initial_attributes() deferred */
+    uint64_t initial;
+    /* the most recently lost changes have the sequence numbers (lost_from, lost] */
+    uint64_t lost_from, lost;
+    /* no program would get an error if the changes up to this sequence number were lost */
+    uint64_t unwatched;
     struct changers changers;
-    uint64_t had_bytes;   /* its largest stored size before a local truncation */
-    bool replacing;       /* the log begins by truncating a non-empty file */
+    uint64_t had_bytes;   /* the file's largest stored size before a local truncation */
+    bool replacing;       /* true if the log begins by truncating a non-empty file */
     struct segment *tail; /* the in-memory segment that takes new writes */
-    uint64_t tail_end;    /* file offset at which its last piece ends */
-    unsigned tail_pieces; /* its pieces that do not continue the previous piece */
+    uint64_t tail_end;    /* file offset at which the last write into `tail` ends */
+    unsigned tail_pieces; /* number of writes in `tail` that do not continue the previous write */
     enum packing packing;
-    size_t packed_bytes; /* of full segments that wait to be packed */
+    /* bytes in full segments that wait to be repacked in file order (content/pack.h) */
+    size_t packed_bytes;
     struct outbox *outbox;
 
-    /* Their publication. */
-    struct publication *publication; /* in progress; NULL: none */
-    struct waitq waiters;            /* callers waiting for a publication */
-    struct list requests;            /* those among them that have passed options */
+    /* Publication of the local changes. */
+    /* the commit of logged changes to the store that is in progress; NULL: none */
+    struct publication *publication;
+    struct waitq waiters; /* callers waiting for a publication */
+    /* the struct publish_request of each waiter that has passed publish_options */
+    struct list requests;
     uint64_t timer, timer_ns;
-    uint64_t attributes_timer;    /* see content_publish_attributes_later() */
-    bool as_record;               /* its versions get a file record, however small they are */
-    bool held;                    /* published only when it is flushed */
-    struct toystore_op only_over; /* publish only over this version; none: over any */
-    const char *only_marked;      /* publish only over a version with this extended attribute */
-    struct toystore_op orphan;    /* a record put for an inline file, whose entry was not updated */
-    uint64_t failures;            /* failed publications that lost their changes */
-    int failure;                  /* the last such error, reported once to each handle */
+    /* timer that publishes changed attributes (content_publish_attributes_later()) */
+    uint64_t attributes_timer;
+    bool as_record; /* true if the file is stored with a file record, however small it is */
+    bool held;      /* true if no timer publishes the file, but only a flush */
+    /* publications may replace only this version of the file; none: any version */
+    struct toystore_op only_over;
+    /* publications may replace only a version with the extended attribute of this name */
+    const char *only_marked;
+    /* version of a file record put for an inline file whose directory entry was not updated */
+    struct toystore_op orphan;
+    uint64_t failures; /* number of failed publications that lost their changes */
+    int failure; /* error of the last publication that lost changes; reported once to each handle */
 
     /* Locks. A lost lock and a release can coincide. */
-    bool never_sloppy;            /* it has been locked, so its puts must not create siblings */
-    bool lock_lost;               /* another mount may have locked it: do not publish the log */
-    bool unlocking;               /* a lock is being released: the log is published now, or lost */
-    struct toystore_op locked_by; /* the session that holds its locks; puts are tied to it */
+    /* true once the file has been locked: sloppy-quorum puts could create siblings */
+    bool never_sloppy;
+    /* true if another mount may have taken the file's lock, so the log must not be published */
+    bool lock_lost;
+    /* true while a lock is released: the log must be published now, or is discarded */
+    bool unlocking;
+    /* the session that holds the file's locks; puts fail once it has ended */
+    struct toystore_op locked_by;
 
-    /* Its handles. */
-    unsigned writers; /* those that may change it */
-    unsigned readers; /* those that have begun to read it, and have not reached its end */
-    uint64_t read_ns; /* time of their last read */
+    /* Open handles. */
+    unsigned writers; /* number of open handles that may change the file */
+    /* number of open handles that have begun to read the file, and not reached its end */
+    unsigned readers;
+    uint64_t read_ns; /* time of the last read through any handle */
 };
 
 /* Creates the content of an existing file, not yet loaded. Takes over a hold on the inode, until
@@ -144,9 +175,11 @@ void content_unref(struct content *content);
 /* Adds `writers` and `readers` (+1, 0 or -1) to the counts of handles that write and read the
  * file. */
 void content_count_handles(struct content *content, int writers, int readers);
-/* Updates the announcement of the file. Call it whenever the base has changed. */
+/* Updates the cluster-wide announcement that this file is open, which protects its chunks from
+ * deletion. Call it whenever content->base has changed. */
 void content_announce(struct content *content);
-/* Returns true if the file's deleter may have left its last version (chunks/last_version.h). */
+/* Returns true if a mount that deletes this open file may have saved a copy of its last version
+ * (chunks/last_version.h). */
 bool content_may_find_last_version(const struct content *content);
 void content_note_read(struct content *content);
 /* Returns true if the fields of the content are consistent with each other. */
@@ -168,19 +201,19 @@ void content_load(struct content *content, const struct seen *seen,
  * only to a version that appends to the current one. -ESTALE: the file was removed meanwhile. */
 void content_revalidate(struct content *content, const struct seen *seen, bool follows,
                         void (*done)(void *arg, int error), void *arg);
-/* Like content_load(), given only a `version` of the file record. The directory entry is
- * unchanged. */
+/* Loads `version` of the file record as the open file's base, like content_load(). The directory
+ * entry is unchanged. */
 void content_load_record(struct content *content, const struct toystore_version *version,
                          void (*done)(void *arg, int error), void *arg);
 static inline bool content_loading(const struct content *content)
 {
     return !waitq_empty(&content->load_waiters);
 }
-/* Calls `done` when the current load ends. */
+/* Calls `done` when the file version that is being loaded has loaded, or has failed to. */
 void content_wait_loaded(struct content *content, void (*done)(void *arg, int error), void *arg);
 
 /* ---- content/renew.c ---- */
-/* The state of a call that reads the view's extents. Zeroed at first; free `pages` at the end. */
+/* The state of a call that reads an open file's extents. Zero it first; free `pages` at the end. */
 struct content_access {
     struct page_hold pages;
     unsigned renewals;
@@ -190,8 +223,8 @@ struct content_access {
  * if the file no longer exists, or has been replaced too often during this access. */
 void content_renew(struct content *content, struct content_access *access,
                    struct toystore_op record, waitq_fn *done, void *arg);
-/* Fetches the pages that lookups in the view have just missed, and renews the content if one is
- * gone. Calls `done` from the event loop. */
+/* Fetches the extent pages that lookups in the open file have just missed. If one is gone, loads
+ * the file's newest version (content_renew()). Calls `done` from the event loop. */
 void content_fetch_pages(struct content *content, struct content_access *access, waitq_fn *done,
                          void *arg);
 
@@ -227,7 +260,7 @@ uint64_t content_version(const struct content *content);
  */
 bool content_small(const struct content *content);
 
-/* Records that `thread` (0: unknown) is about to add to the log. */
+/* Records that `thread` (0: unknown) is about to change the open file. */
 void content_note_changer(struct content *content, uint32_t thread);
 /* Appends a change to the log and applies it to the view. A `time_ns` of 0 means now. */
 void content_change(struct content *content, struct change change);
@@ -237,7 +270,7 @@ enum { WRITE_APPEND = 1, WRITE_AWAITED = 2 };
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how);
 /* Begins to upload the last writes, if they are large enough for a chunk of their own. */
 void content_send_tail(struct content *content);
-/* An `awaited` truncation is undone if its publication fails. */
+/* Logs a truncation of the file to `size`. If `awaited`, it is undone if its publication fails. */
 void content_truncate(struct content *content, uint64_t size, bool awaited);
 /* Removes the file's capabilities, and its set-id bits as far as the CLEAR_ bits in `set_id` say.
  * A write, truncation or chown requires that. */
@@ -251,7 +284,7 @@ void content_set_ctime(struct content *content, int64_t ctime_ns);
 void content_note_synced(struct content *content);
 /* Punches a hole. The file's times change even if the range is empty. */
 void content_punch(struct content *content, uint64_t offset, uint64_t size);
-/* Rebuilds the view from the base and the log. */
+/* Rebuilds the local view of the file by replaying its unpublished changes on the base version. */
 void content_rebase(struct content *content);
 /* Drops the first `count` changes of the log. */
 void content_drop_log(struct content *content, size_t count);
@@ -270,7 +303,7 @@ void content_set_lock_session(struct content *content, struct toystore_op sessio
 /* Discards the unpublished changes with -EIO, because this mount has lost the file's locks. A
  * publication in progress is marked to fail instead. */
 void content_lose_locks(struct content *content);
-/* Notes that no program will learn whether the changes so far are published, so that their loss
+/* Records that no program will get the result of publishing the changes so far, so that their loss
  * must be reported with content_report_loss(). */
 void content_note_unwatched(struct content *content);
 /* Returns true if `thread` is known to have made one of the unpublished changes. */
@@ -320,21 +353,24 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
 bool content_limit_log(struct content *content, waitq_fn *go, void *arg);
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
-/* A twin number (rules/annex.h) for the reference that a promotion puts. It is left out if another
- * client has changed the file, so that the reference replaces another version than `over`. */
+/* A twin number (rules/annex.h) to store in the directory entry when an inline file is promoted to
+ * a file record. It is left out if another client has changed the file, so that the entry replaces
+ * another version than `over`. */
 struct promotion_twin {
     uint64_t number;
     struct toystore_op over;
-    bool is_put; /* set by the publication */
+    bool is_put; /* output: true if the publication has stored the twin number */
 };
 struct publish_options {
     bool as_record; /* promote the file to a file record, which it then keeps */
     bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */
-    bool majority;  /* fail rather than make a sloppy put */
+    bool majority;  /* fail rather than use a sloppy quorum */
     bool durable;   /* make the puts durable, which saves a separate sync */
-    /* A key that a promotion lists beside the file's name, in doubt; borrowed. May be empty. */
+    /* Key of a second name (hard link) for the new file record to list as in doubt; borrowed. May
+     * be empty. */
     struct slice further_name;
-    struct promotion_twin *twin; /* borrowed; may be NULL */
+    /* twin number (rules/annex.h) to store with a promotion; borrowed; NULL: none */
+    struct promotion_twin *twin;
 };
 /* Publishes the logged changes like content_publish(), with `options`. They apply to all puts of
  * the file until `done` is called. */
@@ -347,20 +383,23 @@ void content_hold(struct content *content, struct toystore_op only_over);
  * extended attribute `name`, which must outlive the content. */
 void content_require_xattr(struct content *content, const char *name);
 void content_publish_later(struct content *content, unsigned ms);
-/* For a close that returns at once: publishes after EMPTY_DELAY_MS, unless that happens earlier. */
+/* Schedules the file's publication after EMPTY_DELAY_MS, unless it is published earlier. For a
+ * close that returns at once. */
 void content_defer_close(struct content *content);
 /* Publishes the logged changes, which must all be CHANGE_SETs of an empty file, after
  * ATTRIBUTES_DELAY_MS, unless that happens earlier. Later writes keep their own delay. */
 void content_defer_initial_attributes(struct content *content);
-/* Returns true if one of the two functions above has left changes unpublished. It then calls `done`
- * when their publication has ended, never before returning. The delay is not cut short. */
+/* Returns true if content_defer_close() or content_defer_initial_attributes() has left changes
+ * unpublished. It then calls `done` when their publication has ended, never before returning. The
+ * delay is not cut short. */
 bool content_wait_deferred_close(struct content *content, waitq_fn *done, void *arg);
 /* Publishes the logged changes of mode, owner, ACL and times, and calls `done` (may be NULL). While
  * the contents are being replaced, these changes are applied to the published contents, as far as
  * image_withhold() allows, and no publication may be in progress. Otherwise this is
  * content_publish(). */
 void content_publish_attributes(struct content *content, waitq_fn *done, void *arg);
-/* Does the same after ATTRIBUTES_DELAY_MS, unless a publication has begun by then. */
+/* Schedules content_publish_attributes() after ATTRIBUTES_DELAY_MS, unless a publication has begun
+ * by then. */
 void content_publish_attributes_later(struct content *content);
 /* Reports to the cluster's record of losses that acknowledged changes were dropped with `error`. */
 void content_report_loss(struct content *content, int error);
@@ -369,9 +408,11 @@ void content_report_loss(struct content *content, int error);
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
 
 /* ---- content/new_files.c: the unpublished new files in the directory with a key prefix ---- */
-/* Returns the wall time at which the oldest was created, or INT64_MAX if there is none. */
+/* Returns the wall time at which the directory's oldest unpublished file was created, or INT64_MAX
+ * if there is none. */
 int64_t new_files_oldest_ns(const struct fs *fs, struct slice prefix);
-/* Publishes them now. Calls `done` with 0 whatever the outcome, possibly before returning. */
+/* Publishes the directory's unpublished new files now. Calls `done` with 0 whatever the outcome,
+ * possibly before returning. */
 void new_files_publish(struct fs *fs, struct slice prefix, waitq_fn *done, void *arg);
 
 /* ---- content/publish_appends.c ---- */

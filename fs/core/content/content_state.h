@@ -1,4 +1,5 @@
-/* content_state: an open file in the state of a handover (store/state_io.h). */
+/* content_state: serializes an open file for a mount's handover to a new process
+ * (store/state_io.h). */
 #ifndef TOYSTORE_FS_CONTENT_CONTENT_STATE_H
 #define TOYSTORE_FS_CONTENT_CONTENT_STATE_H
 

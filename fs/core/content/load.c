@@ -15,14 +15,15 @@
 
 /* The load of one version. */
 struct loading {
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file that is being loaded */
     struct toystore_op file;
-    uint64_t key; /* see struct seen */
+    uint64_t key; /* hash of the directory entry's key; 0: unknown */
     struct published next;
     struct file_record record;
-    struct page_hold pages; /* that the comparison with the current version needs */
-    bool append_only;       /* use the version only if it appends to the current one */
-    unsigned fetches;       /* of chunks, for that comparison */
+    /* pins the extent pages needed to compare the new version with the current one */
+    struct page_hold pages;
+    bool append_only; /* use the version only if it appends to the current one */
+    unsigned fetches; /* chunk fetches so far to compare the new version with the current one */
 };
 
 /* An append moves the patches of a file record into at most two chunks. */
@@ -44,7 +45,7 @@ static void install_version(struct loading *loading)
     if (!content->publication &&
         content->base.image.attributes.mtime_ns != loading->next.image.attributes.mtime_ns)
         changes_restamp(&content->log, content->log.count, fs_wall_ns(content->fs));
-    /* No fsync of the torn version may succeed in the empty one (PROTOCOL 18). */
+    /* No fsync of the torn version may succeed in the empty one (protocol/losses.md#torn-files). */
     if (torn_is_emptied(&content->base.image.attributes, &loading->next.image.attributes)) {
         content->failures++;
         content->failure = -EIO;
@@ -215,7 +216,7 @@ void content_load_record(struct content *content, const struct toystore_version 
 /* ---- revalidation: making the base at least as new as a version that was read ---- */
 
 struct revalidation {
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file that is being revalidated */
     struct seen seen;
     bool append_only;
     void (*done)(void *arg, int error);

@@ -11,34 +11,37 @@
 struct image {
     struct toystore_attributes attributes;
     struct extent_map extents;
-    struct blob *xattrs; /* encoded as in store/xattr_list.h; NULL: none */
+    struct blob *xattrs; /* extended attributes, encoded as in store/xattr_list.h; NULL: none */
 };
 
 enum change_type {
-    CHANGE_WRITE,    /* a piece of a segment at an offset */
-    CHANGE_APPEND,   /* a piece of a segment at the end of the file, wherever that is then */
-    CHANGE_TRUNCATE, /* to `offset` bytes */
-    CHANGE_GROW,     /* to `offset` bytes at least */
+    CHANGE_WRITE, /* writes a range of `segment` at the file offset `offset` */
+    /* writes a range of `segment` at the end of the file, wherever that is on replay */
+    CHANGE_APPEND,
+    CHANGE_TRUNCATE, /* sets the file's size to `offset` bytes */
+    CHANGE_GROW,     /* extends the file to at least `offset` bytes */
     CHANGE_PUNCH,    /* `length` bytes at `offset` become a hole */
-    CHANGE_SET,      /* the attributes in `set` */
-    CHANGE_XATTR,    /* the extended attribute `name` has this value, or, NULL, is gone */
-    CHANGE_SWAP /* in `length` bytes at `offset`, `segment` replaces the equal chunk `swapped` */
+    CHANGE_SET,      /* sets the attributes that the bits in `set` select */
+    CHANGE_XATTR, /* sets the extended attribute `name` to `value`, or removes it if that is NULL */
+    CHANGE_SWAP   /* in `length` bytes at `offset`, `segment` replaces the equal chunk `swapped` */
 };
 
 /* Which attributes a CHANGE_SET sets. A change of the contents may have the CLEAR_ bits too. */
 enum {
-    SET_MODE = 1, /* permission bits */
+    SET_MODE = 1, /* set the permission bits */
     SET_UID = 2,
     SET_GID = 4,
     SET_ATIME = 8,
     SET_MTIME = 16,
     CLEAR_SET_ID = 32,  /* clear set-id bits, as a write by an ordinary user does */
     CLEAR_SET_GID = 64, /* clear set-gid, as a change by a non-member of the group does */
-    /* Of a CHANGE_XATTR that describes the contents: it applies only while the file has the content
-     * version, size and mtime in `attributes`, and leaves the ctime alone. */
+    /* For an extended attribute that describes the contents: the CHANGE_XATTR applies only while
+     * the file has the content version, size and mtime in `attributes`, and leaves the ctime
+     * alone. */
     IF_UNWRITTEN = 128,
-    MODE_IS_REDUCED = 256, /* with SET_MODE: the caller cannot see the ACL (store/acl.h) */
-    ADD_MODE = 512         /* set the bits of the given mode, and keep the others */
+    /* with SET_MODE: the caller saw only a mode that stands in for the ACL (store/acl.h) */
+    MODE_IS_REDUCED = 256,
+    ADD_MODE = 512 /* set the bits of the given mode, and keep the others */
 };
 
 struct change {
@@ -46,15 +49,19 @@ struct change {
     uint64_t offset;
     uint64_t length;
     uint32_t size, start;
-    struct segment *segment; /* a reference, or NULL */
+    /* reference to the segment with the written data; NULL if the change has no data */
+    struct segment *segment;
     struct toystore_op swapped;
-    struct blob *name, *value; /* references, or NULL */
-    int flags;                 /* of setxattr(2) */
+    /* references to the name and value of an extended attribute, or NULL */
+    struct blob *name, *value;
+    int flags; /* setxattr(2) flags of a CHANGE_XATTR */
     unsigned set;
     struct toystore_attributes attributes;
-    int64_t time_ns; /* when it was made */
-    bool awaited;    /* its caller waits for the publication; if that fails, it is undone */
-    /* A failed publication has left it in a file record that was made from this inline version. */
+    int64_t time_ns; /* wall time at which the change was made */
+    /* true if the caller waits for the change's publication; if that fails, it is undone */
+    bool awaited;
+    /* If a failed publication has left this change in a file record: the version of the inline file
+     * from which that record was made. */
     struct toystore_op recorded_from;
 };
 
@@ -93,13 +100,14 @@ void changes_prepend(struct changes *changes, struct change change);
 /* Returns true if the change may take a permission away from some user of `image`. */
 bool change_restricts(const struct change *change, const struct image *image);
 
-/* `image` has the contents of `old`, but attributes that are meant for other contents. Clears the
- * read and set-id bits that would expose the old contents, and returns them. */
+/* Clears the read and set-id bits of `image` that would expose the contents of `old`, and returns
+ * those bits. `image` still has the contents of `old`, but attributes that are meant for new
+ * contents. */
 uint32_t image_withhold(struct image *image, const struct image *old);
 
 void image_apply(struct image *image, const struct change *change);
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to);
-void image_copy(struct image *to, const struct image *from); /* `to` is replaced */
+void image_copy(struct image *to, const struct image *from); /* frees the old contents of `to` */
 void image_free(struct image *image);
 
 #endif

@@ -7,7 +7,7 @@
 
 struct pack {
     struct content *content;
-    size_t bytes; /* bytes still to be added */
+    size_t bytes; /* bytes that pack_add() has yet to receive */
     bool durable; /* store the chunks durably */
     struct segment *open;
 };
@@ -16,10 +16,10 @@ struct pack {
 void pack_add(struct pack *pack, struct extent *extent);
 void pack_end(struct pack *pack);
 
-/* ---- what was written since the last publication ---- */
+/* ---- data written since the last publication ---- */
 
-/* Offers a full segment for packing. Returns true if it stays in memory, to be packed with
- * others. */
+/* Offers a full segment of written data for repacking in file order. Returns true if it stays in
+ * memory, to be repacked with others. */
 bool pack_later(struct content *content, struct segment *segment);
 /* Resets the packing state when a publication begins, because the publication packs the data
  * itself. */

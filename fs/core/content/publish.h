@@ -1,5 +1,6 @@
-/* publish: the state of a publication, and its steps. Each step starts an operation, and chooses
- * the next step when that operation ends. */
+/* publish: the state and the steps of a *publication*, which commits an open file's logged changes
+ * to the store as a new version. Each step starts an operation, and chooses the next step when that
+ * operation ends. */
 #ifndef TOYSTORE_FS_CONTENT_PUBLISH_H
 #define TOYSTORE_FS_CONTENT_PUBLISH_H
 
@@ -61,68 +62,86 @@ enum publish_step { PUBLISH_STATES(OPERATION_ENUM) };
 /* The changes that a publication takes from the log. */
 enum publish_scope {
     PUBLISH_ALL,
-    PUBLISH_INITIAL,   /* those of content_defer_initial_attributes(), which begin the log */
-    PUBLISH_ATTRIBUTES /* they overtake the others, so no change counts as published by it */
+    /* only a new file's first attribute changes (content_defer_initial_attributes()) */
+    PUBLISH_INITIAL,
+    /* only attribute changes, ahead of earlier writes; no logged change counts as published */
+    PUBLISH_ATTRIBUTES
 };
 
 /* One publication: applies the changes that were logged before it began to the newest version. */
 struct publication {
-    uint8_t state; /* enum publish_step */
+    uint8_t state; /* the current step, an enum publish_step */
     enum publish_scope scope;
-    uint32_t withheld; /* mode bits that wait for the new contents; see image_withhold() */
+    /* mode bits that stay cleared until the new contents are published (image_withhold()) */
+    uint32_t withheld;
     struct fs *fs;
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file that is being published */
     struct image target;     /* the version to publish */
-    uint64_t upto;           /* changes of the content that it covers */
+    uint64_t upto; /* sequence number of the last logged change that this publication covers */
     uint64_t from_ns, until_ns;
-    uint64_t timer;   /* WAIT: ends the wait for a pending delete; 0: none */
-    int64_t mtime_ns; /* of the version to which the log applies */
+    uint64_t timer; /* timer that ends the wait for a pending delete of the file record; 0: none */
+    int64_t mtime_ns; /* mtime of the file version to which the log is applied */
     unsigned conflicts;
-    uint64_t looked_at; /* hash of the name that was looked at after a conflict */
+    uint64_t looked_at; /* hash of the key of the directory entry that was read after a conflict */
     struct trail trail;
-    size_t pending;  /* segments and pages under way */
-    int error;       /* of an upload, or of the whole publication */
-    const char *why; /* for the log, where the error does not say it */
-    bool last_try;   /* a retry would fail too, or apply the changes twice */
+    size_t pending;  /* number of chunk and page transfers in progress */
+    int error;       /* negative errno of a failed upload, or of the whole publication; 0: none */
+    const char *why; /* cause of the failure for the log, if the errno does not explain it */
+    bool last_try;   /* true if a retry would fail too, or would apply the changes twice */
     bool was_born;
-    bool durable;                  /* the put in flight is durable */
-    struct toystore_op unsynced;   /* that put, if its sync timed out */
-    toystore_done_fn *put_done;    /* gets the outcome of that put */
-    struct blob *extra;            /* of the entry that is being put */
-    bool replaces;                 /* the put of the record under way replaces the base's */
-    struct toystore_op made_from;  /* see chunks/file_record.h */
-    struct toystore_op put_record; /* a record that this publication has put for a small file */
-    uint64_t put_record_ns;        /* when the last put of a record was sent */
-    struct toystore_op put_record_from; /* the version of the entry that it was made from */
-    bool included;                      /* the base already contains the frozen changes */
-    bool others_record;                 /* put_record replaced a record of another mount */
-    bool is_named;                      /* a name refers to the record */
-    struct toystore_op stale_record;    /* a record that is ours to replace, if the name agrees */
-    struct toystore_op renewed_for;     /* the sealed record whose entries were put again */
-    size_t renew_at, renewed_count;     /* RENEW: the next name; the names that were put */
-    struct toystore_op abandoned;       /* the FILEID of a record that no name will show */
+    bool durable;                /* true if the put in flight is a durable put */
+    struct toystore_op unsynced; /* op id of a durable put whose sync has timed out */
+    /* callback for the outcome of the put in `unsynced`, once that is known */
+    toystore_done_fn *put_done;
+    struct blob *extra; /* `extra` metadata of the directory entry that is being put */
+    bool replaces; /* true if the file record being put replaces the record of the base version */
+    /* version of the inline file from which the file record was made */
+    struct toystore_op made_from;
+    /* version of the file record that this publication has put for an inline file */
+    struct toystore_op put_record;
+    uint64_t put_record_ns; /* when the last put of a record was sent */
+    /* version of the directory entry from which `put_record` was made */
+    struct toystore_op put_record_from;
+    bool included; /* true if the base version already contains the changes being published */
+    /* true if another mount may also use `put_record`, as when it replaced that mount's record */
+    bool others_record;
+    bool is_named; /* true if a directory entry refers to the file record */
+    /* version of a conflicting file record, which may be overwritten if the directory entry is
+     * unchanged */
+    struct toystore_op stale_record;
+    /* version of the sealed file record for which the directory entries were put again */
+    struct toystore_op renewed_for;
+    /* RENEW step: index of the next name to put again, and number of names put so far */
+    size_t renew_at, renewed_count;
+    /* FILEID of a file record that no name will refer to, and that must be deleted */
+    struct toystore_op abandoned;
 
     /* The target's data. The lists of chunks are sorted by name. */
-    struct segments chunks;      /* in its record; after GARBAGE, also those that were merged */
-    struct segments base_chunks; /* in the record of the base */
-    size_t anew_at;              /* the first of `chunks` that publish_anew() has not looked at */
-    uint64_t written_bytes;      /* of the new ones among `chunks` */
-    struct extent_map unpaged;   /* the target's map before PAGES, from which a retry starts */
+    /* chunks in the new file record; after GARBAGE, also those merged into its pages */
+    struct segments chunks;
+    struct segments base_chunks; /* chunks in the file record of the base version */
+    /* index of the next of `chunks` that publish_anew() checks for a repeated upload */
+    size_t anew_at;
+    uint64_t written_bytes; /* total size of the chunks that are new in this version */
+    /* the target's extent map before the PAGES step, from which a retry starts */
+    struct extent_map unpaged;
     bool has_unpaged;
-    bool lacks_page;       /* a page of the base is gone */
-    struct page_hold hold; /* of the current step */
+    bool lacks_page;       /* true if an extent page of the base version is gone from the store */
+    struct page_hold hold; /* pins the extent pages that the current step needs */
     struct map_changes changes;
     struct piece_list garbage;
-    uint64_t replaced_ns;          /* when its record has replaced the base's; 0: not yet */
-    struct compaction *compaction; /* NULL: the file was not near its limits */
-    uint64_t transfer_ns;          /* when the current step that transfers data began */
-    bool compacted;                /* the target uses rewritten chunks */
+    uint64_t replaced_ns; /* when the new file record replaced the base version's; 0: not yet */
+    /* data copied to defragment the file; NULL if no compaction was needed */
+    struct compaction *compaction;
+    uint64_t transfer_ns; /* when the current step that transfers data began */
+    bool compacted;       /* true if the new version uses chunks that compaction has rewritten */
 };
 
-/* Checks and traces the transition, and runs the step, which may free the publication. */
+/* Moves the publication to `step` and runs that step, which may free the publication. Checks and
+ * traces the transition. */
 void publish_next(struct publication *publication, enum publish_step step);
 
-/* Ends the wait for a pending delete, if the publication is in it. */
+/* Resumes the publication if it is waiting for a pending delete of the file record. */
 void publish_resume(struct publication *publication);
 /* Returns the options of all callers that are waiting for a publication, combined. */
 struct publish_options publish_options_of(const struct content *content);
@@ -147,15 +166,15 @@ static inline bool publish_again(struct publication *publication)
     return false;
 }
 
-/* The time that chunks and pages spend on a slow link must not use up the retries after a conflict.
- */
+/* Extends the publication's deadline by the duration of its last transfer, so that a slow link does
+ * not use up the time for retries after a conflict. */
 static inline void publish_discount_transfer(struct publication *publication)
 {
     publication->until_ns += fs_clock_ns(publication->fs) - publication->transfer_ns;
 }
 
-/* If a caller waits for a sync, the put itself is made durable, which saves a separate sync. Like
- * every other request it may take the whole timeout of the mount. */
+/* Makes the put `request` durable if a caller waits for a sync, which saves a separate one, or if
+ * the put frees much data. Like every other request it may take the whole timeout of the mount. */
 static inline void publish_durably(struct publication *publication,
                                    struct toystore_request *request)
 {
@@ -195,12 +214,13 @@ static inline void publish_end_put(struct publication *publication,
 publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
 /* Ends the publication of a file that has lost its name. */
 publish_step_fn publish_end_unlinked;
-/* Applies the frozen changes to the target, which is a copy of the base. */
+/* Applies the changes being published to publication->target, a copy of the base version. */
 void publish_replay(struct publication *publication);
 /* Handles a failed publication. Returns true if its changes are dropped, and false if they are kept
  * for a later one. */
 bool publish_fail(struct publication *publication, int error);
-/* The callback of a load: continues with REBASE, or ends with the error. */
+/* Continues a publication with REBASE once a newer file version has loaded, or ends it with
+ * `error`. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
 publish_step_fn publish_chunks, publish_compact;
@@ -210,7 +230,7 @@ publish_step_fn publish_anew;
 bool publish_names(struct publication *publication, const struct segment *chunk);
 /* content/publish_pages.c */
 publish_step_fn publish_pages, publish_garbage;
-/* Takes the target back to what it was before PAGES, if that step has run. */
+/* Restores the target's extent map to its state before the PAGES step, if that step has run. */
 void publish_undo_pages(struct publication *publication);
 /* Returns true if a new chunk or page was stored for another FILEID or session than the current
  * ones, and must be uploaded again. */
@@ -219,7 +239,7 @@ bool publish_is_stale(struct publication *publication, const struct toystore_op 
 publish_step_fn publish_sync_data, publish_sync_record;
 /* Returns true if the target's record gets FLAG_UNSYNCED (rules/torn.h). */
 bool publish_is_unsynced(const struct publication *publication);
-/* Returns true if the target's record is to say whether all its chunks and pages are durable. */
+/* Returns true if the new file record must state whether all its chunks and pages are durable. */
 bool publish_notes_durability(const struct publication *publication);
 /* content/publish_record.c */
 publish_step_fn publish_record, publish_rival;
@@ -227,7 +247,8 @@ publish_step_fn publish_record, publish_rival;
 bool publish_lists(const struct published *base, struct slice key);
 /* content/publish_renew.c */
 publish_step_fn publish_renew;
-/* Returns true if RENEW must come before the put of the record. */
+/* Returns true if the file record is sealed by a conditional delete, so that the file's directory
+ * entries must be put again (RENEW) before the record. */
 bool publish_must_renew(const struct publication *publication);
 
 #endif

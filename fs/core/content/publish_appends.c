@@ -11,7 +11,7 @@ enum { PATIENCE_MS = 1000 };
 
 struct append_wait {
     struct fs *fs;
-    uint64_t timer; /* 0: it has fired, and `done` has been called */
+    uint64_t timer; /* timer that limits the wait; 0: it has fired, and `done` has been called */
     waitq_fn *done;
     void *arg;
 };

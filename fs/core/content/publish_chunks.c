@@ -50,7 +50,8 @@ static bool is_published_patch(const struct content *content, const struct exten
 }
 
 /* While a data node is down, a large chunk gets one body. Data that was in the record therefore
- * moves to a chunk of its own, which is small enough for the witness to store (PROTOCOL 25). */
+ * moves to a chunk of its own, which is small enough for the witness to store
+ * (protocol/witnesses.md#rules). */
 static void upload_old_patches(struct publication *publication, struct pack *pack)
 {
     const struct store_face *face = &publication->fs->face;

@@ -21,7 +21,7 @@ static const char *cause_of(int error)
     }
 }
 
-static const char *past_cause_of(int error)
+static const char *loss_cause_text(int error)
 {
     switch (error) {
     case -ENOSPC:
@@ -45,7 +45,7 @@ void content_report_loss(struct content *content, int error)
     if (content_nameless(content))
         return;
     snprintf(reason, sizeof reason, "its last changes %s published: %s",
-             error == -ETIMEDOUT ? "may not have been" : "were not", past_cause_of(error));
+             error == -ETIMEDOUT ? "may not have been" : "were not", loss_cause_text(error));
     content->fs->lost(content->fs, LOSS_UNPUBLISHED, content->key, reason);
 }
 

@@ -141,14 +141,14 @@ static void new_data_on_synced(void *arg, int error)
         old_data_on_synced(publication, error);
         return;
     }
-    struct firm *firm = firm_new(publication->fs);
+    struct firm *sync_set = firm_new(publication->fs);
     if (syncs_all(publication) && !extent_map_pages_are_durable(&publication->unpaged))
-        firm_map(firm, &publication->target.extents);
+        firm_map(sync_set, &publication->target.extents);
     else
         for (size_t i = 0; i < publication->chunks.count; i++)
             if (!publication->chunks.items[i]->synced)
-                firm_segment(firm, publication->chunks.items[i]);
-    firm_attempt(firm, old_data_on_synced, publication);
+                firm_segment(sync_set, publication->chunks.items[i]);
+    firm_attempt(sync_set, old_data_on_synced, publication);
 }
 
 void publish_sync_data(struct publication *publication)
@@ -160,17 +160,17 @@ void publish_sync_data(struct publication *publication)
         publish_next(publication, PUBLISH_RECORD);
         return;
     }
-    struct firm *firm = firm_new(publication->fs);
+    struct firm *sync_set = firm_new(publication->fs);
     bool drops_flag = is_base_unsynced(content) && !publish_is_unsynced(publication);
     for (size_t i = 0; i < chunks->count; i++)
         if (!chunks->items[i]->synced &&
             (drops_flag || !publish_names(publication, chunks->items[i])))
-            firm_segment(firm, chunks->items[i]);
+            firm_segment(sync_set, chunks->items[i]);
     for (size_t i = 0; i < pages->count; i++)
         if (!pages->items[i]->synced)
-            firm_segment(firm, pages->items[i]);
+            firm_segment(sync_set, pages->items[i]);
     publication->transfer_ns = fs_clock_ns(publication->fs);
-    firm_try(firm, new_data_on_synced, publication);
+    firm_try(sync_set, new_data_on_synced, publication);
 }
 
 /* ---- SYNC_RECORD ---- */
@@ -183,7 +183,7 @@ void publish_sync_record(struct publication *publication)
         publish_next(publication, PUBLISH_REFERENCE);
         return;
     }
-    struct firm *firm = firm_new(publication->fs);
-    firm_whole(firm, &content->file, base->record_op, &publication->target.extents);
-    firm_try(firm, record_on_synced, publication);
+    struct firm *sync_set = firm_new(publication->fs);
+    firm_whole(sync_set, &content->file, base->record_op, &publication->target.extents);
+    firm_try(sync_set, record_on_synced, publication);
 }

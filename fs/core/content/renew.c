@@ -1,5 +1,6 @@
 /* renew: continues with the newest version of a file when a chunk or page of the loaded one is
- * gone. PROTOCOL 28 says for how long a replaced version keeps them. */
+ * gone. protocol/open-files.md#what-a-mount-may-assume says for how long a replaced version keeps
+ * them. */
 #include "fs/core/chunks/last_version.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/look.h"
@@ -13,8 +14,8 @@ enum {
 };
 
 struct renewal {
-    struct content *content;   /* a reference */
-    struct toystore_op record; /* the version that lacks something */
+    struct content *content;   /* reference to the open file */
+    struct toystore_op record; /* version of the file record of which a chunk or page is gone */
     struct content_access *access;
     waitq_fn *done;
     void *arg;
