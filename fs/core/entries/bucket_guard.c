@@ -23,10 +23,11 @@ typedef void guard_step_fn(struct guard *guard, int error);
 struct guard {
     struct fs *fs;
     struct arena arena;
-    struct slice owner; /* the bucket's prefix */
+    struct slice owner; /* key prefix of the bucket's directory */
     struct op_id bucket;
     enum annex_kind kind;
-    struct place *listed, *last; /* the one that is being listed, and the last one found */
+    /* the hidden directory that is being listed, and the last one found */
+    struct place *listed, *last;
     guard_step_fn *searched;
     void (*done)(void *arg, int error);
     void *arg;

@@ -1,6 +1,7 @@
-/* bucket_guard: the object versions and settings of a bucket are outside its directory, which may
- * therefore look empty although it must stay (PROTOCOL 26). For an entry that has never had bucket
- * settings, both functions call `done` with 0 before they return. */
+/* bucket_guard: prevents the removal of an S3 bucket that has object versions. Versions and
+ * settings are outside the bucket's directory, which may therefore look empty although it must stay
+ * (protocol/object-versions.md#rules). For an entry that has never had bucket settings, both
+ * functions call `done` with 0 before they return. */
 #ifndef TOYSTORE_FS_ENTRIES_BUCKET_GUARD_H
 #define TOYSTORE_FS_ENTRIES_BUCKET_GUARD_H
 

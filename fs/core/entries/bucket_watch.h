@@ -10,7 +10,8 @@
  * After an error the caller must not move it. Both keys must remain valid until `done`. */
 void bucket_watch_begin(struct fs *fs, const struct seen *seen, struct slice from, struct slice to,
                         void (*done)(void *arg, int error), void *arg);
-/* Records that the bucket `seen` is now at `key`. An error leaves only a needless warning. */
+/* Records in the list of displaced S3 buckets that the bucket `seen` is now at `key`. An error
+ * leaves only a needless warning. */
 void bucket_watch_end(struct fs *fs, const struct seen *seen, struct slice key,
                       void (*done)(void *arg, int error), void *arg);
 /* Drops a deliberately deleted bucket from the record of displaced buckets. Call it in place of

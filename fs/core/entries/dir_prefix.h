@@ -12,7 +12,8 @@ enum { DIR_PREFIX_FLAGS = TOYSTORE_FLAG_APART | TOYSTORE_FLAG_PREFIX | TOYSTORE_
 /* Returns the key prefix of the entries of the directory `seen` at `key`, borrowed from `room`,
  * `seen` or `key`. */
 struct slice dir_prefix_of(const struct seen *seen, struct slice key, struct file_key *room);
-/* Returns true if the directory's prefix can be determined without its value. */
+/* Returns true if a directory with these flags has a key prefix that is known without reading the
+ * entry's value. */
 static inline bool dir_prefix_is_implicit(uint32_t flags)
 {
     return (flags & (TOYSTORE_FLAG_PREFIX | TOYSTORE_FLAG_MOVING)) == 0;

@@ -19,7 +19,7 @@ struct seal {
     struct fs *fs;
     struct slice key;
     struct seen *seen;
-    int error; /* result of the second listing */
+    int error; /* result of the listing that checks for emptiness after the seal */
     unsigned intents;
     bool allows_files;
     void (*listed)(struct seal *seal, int error);

@@ -11,17 +11,20 @@
  * -EAGAIN if the directory was changed concurrently and must be read again. */
 void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
               void (*done)(void *arg, int error), void *arg);
-/* Like dir_seal(), for a bucket that may have files, and must only have no object versions. */
+/* Seals an S3 bucket like dir_seal(), but allows files in it: it must only have no object
+ * versions. */
 void dir_seal_without_versions(struct fs *fs, struct slice key, struct seen *seen,
                                void (*done)(void *arg, int error), void *arg);
 
-/* Like parent_judge(), for the result of a read of a directory by the file layer. That read has
- * waited for a rename in progress, and gives -ESTALE if another file has the name. */
+/* Decides from a read of a parent directory whether it still exists, like parent_judge(). The file
+ * layer's read has waited for a rename in progress, and gives -ESTALE if another file has the
+ * name. */
 enum parent_verdict dir_seal_judge(int error, const struct seen *seen);
 /* Removes the seal from the directory `seen` at `key`, unless the directory has changed since. */
 void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
                      toystore_done_fn *done, void *arg);
-/* Likewise, and durably adds FLAG_IN_TRASH (entries/trash.h), or else removes that too. */
+/* Removes the directory's seal like dir_seal_remove(). With `is_flagged`, also durably sets
+ * FLAG_IN_TRASH (entries/trash.h); otherwise clears that flag. */
 void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen, bool is_flagged,
                        toystore_done_fn *done, void *arg);
 

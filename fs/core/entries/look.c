@@ -1,8 +1,6 @@
-/* look: what stands under a name, a reference and its file record as one. Two reads when it is a
- * reference, one otherwise. A name with nothing under it that is of a sibling's form shows that
- * sibling.
- *
- * Enters from lookup, open, setattr and publications; leaves to store/submit.c. */
+/* look: reads a directory entry. An entry that refers to a file record takes a second read, and
+ * both are returned as one result. A missing name that has the form of a sibling's name returns
+ * that sibling (a conflicting version). */
 #include "fs/core/entries/look.h"
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
@@ -24,13 +22,14 @@ struct looking {
     struct blob *key;
     struct seen seen;
     unsigned tries;
-    bool sibling;         /* the key is that of one: nothing stands at it itself */
-    bool recorded;        /* the file record was found */
-    bool lacks_record;    /* a quorum has no file record */
-    bool glance;          /* who asks wants attributes only */
-    bool whole;           /* the value must be asked for */
-    bool replaces;        /* who asks can do without one that is damaged */
-    unsigned deadline_ms; /* 0: the usual */
+    /* true if the key has no entry of its own, and names a sibling (conflicting version) */
+    bool sibling;
+    bool recorded;     /* true if the file record was found */
+    bool lacks_record; /* true if a quorum has no file record for the entry */
+    bool glance;       /* true if the caller needs only the attributes */
+    bool whole;        /* true if the entry's value must be read too */
+    bool replaces; /* true if the caller will replace the entry, and so tolerates a corrupt value */
+    unsigned deadline_ms; /* request timeout; 0: the default */
 };
 
 void seen_free(struct seen *seen)

@@ -89,12 +89,14 @@ void rename_intent_put(struct fs *fs, struct slice key, const struct rename_inte
 
 struct settling {
     struct fs *fs;
-    struct slice key;             /* owned */
-    struct rename_end end, other; /* at `key` and at its other name, in `arena` */
+    struct slice key; /* key at which the intent record was found; owned */
+    /* the states of `key` and of the rename's other name, allocated in `arena` */
+    struct rename_end end, other;
     struct arena arena;
     const struct rename_end *completing; /* `end` or `other`: the one being completed */
-    struct op_id waits_for;              /* the version that is expected to change */
-    uint64_t since_ns;                   /* when that version was first read */
+    /* version of the intent record that its rename is expected to replace */
+    struct op_id waits_for;
+    uint64_t since_ns; /* when the version `waits_for` was first read */
     unsigned steps;
     void (*done)(void *arg, int error);
     void *arg;

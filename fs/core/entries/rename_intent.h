@@ -1,5 +1,5 @@
 /* rename_intent: intent records ("marks") for renames that take several puts: directory renames,
- * and exchanges of two names. PROTOCOL 11 has the rules.
+ * and exchanges of two names. protocol/directory-rename.md#steps has the rules.
  *
  * During such a rename, each name holds an intent record with its old entry and its final entry,
  * flagged so that it is not mistaken for either. A reader that finds one waits briefly. If the
@@ -16,7 +16,7 @@
 struct saved_entry {
     enum toystore_kind kind;
     struct toystore_attributes attributes;
-    struct blob *value, *extra; /* owned */
+    struct blob *value, *extra; /* the directory entry's value and `extra` metadata; owned */
 };
 
 /* Copies the entry `seen` at `key`. The copy of a directory states the prefix of its entries, so it
@@ -27,11 +27,13 @@ void standing_free(struct saved_entry *standing);
 /* The intent record at one of the two names. */
 struct rename_intent {
     enum moving_state state;
-    struct toystore_op move;  /* identifies the attempt */
-    struct slice other;       /* the key of the other name */
-    struct toystore_op claim; /* MOVING_DONE: the version of the valid claim */
+    struct toystore_op move; /* op id that identifies this rename attempt */
+    struct slice other;      /* key of the rename's other name */
+    /* with MOVING_DONE: version of the valid intent record at the new name */
+    struct toystore_op claim;
     const struct saved_entry *here, *comes;
-    bool may_be_lost; /* in a power cut: no other step depends on it, so it is not synced */
+    /* true if the record is not synced, because no other step needs it after a power cut */
+    bool may_be_lost;
 };
 
 /* Puts the intent record `mark` at `key`, or the entry `standing` if `mark` is NULL. The put is

@@ -13,10 +13,12 @@ enum { TRIES_MAX = 20 };
 
 struct name_check {
     struct fs *fs;
-    struct slice key, location; /* owned */
+    /* the name being checked, and the name in the directory's location record; owned */
+    struct slice key, location;
     struct toystore_op file;
-    struct match versions; /* of `key` */
-    bool is_sloppy;        /* one of the reads may be outdated */
+    /* versions of the entry at `key`, on which its deletion is conditional */
+    struct match versions;
+    bool is_sloppy; /* true if one of the reads had no quorum, and may be outdated */
     unsigned tries;
     void (*done)(void *arg, int error);
     void *arg;

@@ -1,8 +1,9 @@
 /* stale_name: keeps programs from emptying a directory through a second name.
  *
  * If two histories have renamed one directory, it has both names until the merging node has deleted
- * one (PROTOCOL 7, "Forks"). That node may be slow, or down. The name that is not in the location
- * record is *stale*, and `rm -r` of it would delete the entries that the other name shows. */
+ * one (protocol/forks.md#stale-names). That node may be slow, or down. The name that is not in the
+ * location record is *stale*, and `rm -r` of it would delete the entries that the other name
+ * shows. */
 #ifndef TOYSTORE_FS_ENTRIES_STALE_NAME_H
 #define TOYSTORE_FS_ENTRIES_STALE_NAME_H
 
@@ -15,8 +16,9 @@ static inline bool stale_name_is_possible(const struct seen *seen)
            (seen->attributes.flags & (FLAG_RENAMED | TOYSTORE_FLAG_PREFIX)) != 0;
 }
 
-/* Deletes `key` if it is a stale name of the directory `file`. Calls `done` once, with 0 if it is
- * none, and with -ENOENT if it is one. Any other error means that this is unknown. */
+/* Deletes `key` if it is a stale second name of the directory `file`, left by the merge of a fork.
+ * Calls `done` once: with 0 if the name is valid, with -ENOENT if it is stale, or with another
+ * error if that is unknown. */
 void stale_name_check(struct fs *fs, struct slice key, const struct toystore_op *file,
                       void (*done)(void *arg, int error), void *arg);
 

@@ -1,4 +1,5 @@
-/* trash: the hidden directory into which whole trees are moved for removal (PROTOCOL 27).
+/* trash: the hidden directory into which whole trees are moved for removal
+ * (protocol/trees.md#removal).
  *
  * No mount reaches the trash itself, so copies are also built there. A process that works inside a
  * removed tree could still move a subdirectory out, and a command can publish its copy. Each
@@ -11,7 +12,7 @@
 
 #include "rules/annex.h"
 
-#define TRASH_NAME    "trash" /* below HIDDEN_ROOT */
+#define TRASH_NAME    "trash" /* name of the trash directory in HIDDEN_ROOT */
 #define KEY_TRASH     HIDDEN_ROOT "/" TRASH_NAME
 #define FLAG_IN_TRASH (1U << 31)
 
