@@ -26,14 +26,14 @@ void fs_handover_begin(struct fs *fs)
 struct publishing {
     struct fs *fs;
     size_t pending;
-    char failure[FAILURE_SIZE]; /* the first one; "": none */
+    char failure[FAILURE_SIZE]; /* description of the first failure; "": none */
     fs_handover_done_fn *done;
     void *arg;
 };
 
 struct published_file {
     struct publishing *publishing;
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file being published */
 };
 
 static const char *describe_error(int error)

@@ -13,10 +13,11 @@
 #include "fs/core/store/fs_types.h"
 #include "fs/core/store/state_io.h"
 
-/* Starts returning the delegations of locks, and takes no new ones. */
+/* Begins a handover: starts returning this mount's lock delegations, and takes no new ones. */
 void fs_handover_begin(struct fs *fs);
 
-/* `failure` says what could not be done and why, or is NULL. It is borrowed. */
+/* Receives the result of fs_handover_publish(). `failure` (borrowed) describes the failed step and
+ * its cause, and is NULL on success. */
 typedef void fs_handover_done_fn(void *arg, const char *failure);
 
 /* Publishes all files and directory times, ends the delegations of directories, and checks that a
@@ -56,6 +57,8 @@ void fs_handover_release_unused(struct fs *fs);
 
 /* Resumes chunk deletion after a mount's handover, and starts taking over the mount's locks. */
 void fs_handover_resume(struct fs *fs);
-bool fs_handover_is_adopting_locks(const struct fs *fs); /* a lock record is being updated */
+/* Returns true while a lock record is being updated, as when locks are taken over after a
+ * handover. */
+bool fs_handover_is_adopting_locks(const struct fs *fs);
 
 #endif
