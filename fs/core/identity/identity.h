@@ -10,7 +10,7 @@
  *    record, and does so too before it writes to a file whose creating session is alive.
  * 2. A rename leaves a forwarding pointer at the old name, and marks the new entry as a copy.
  * 3. A mount that misses an open file follows the pointers, or searches (find_by_id.h).
- * 4. If it finds nothing, enum name_state tells whether the file was removed or may have moved.
+ * 4. If it finds nothing, enum name_state records whether the file was removed or may have moved.
  * 5. A mount pins a file that it is renaming, and its own lookups and publications wait.
  *
  * This module decides. The requests that carry out a decision are steps of a publication, lookup,
@@ -21,7 +21,8 @@
 #include "fs/core/store/fs_priv.h"
 
 /* ---- promotion ---- */
-/* Returns true if this mount created the file in its current session, and is not a guest in it. */
+/* Returns true if this mount created the file in its current session, and does not share that
+ * session with other file systems (fs_config.guest). */
 bool created_by_this_session(struct fs *fs, const struct toystore_op *file);
 /* Returns true if this mount must promote the entry to a file record before renaming it: the entry
  * is an inline file that this session did not create. */
@@ -44,7 +45,8 @@ struct toystore_op copied_from(const struct blob *extra);
 bool came_by_replacing(const struct seen *seen);
 
 enum create_outcome { CREATE_FAILS, CREATE_FINDS_DIRECTORY, CREATE_REPLACED, CREATE_MERGES };
-/* Decides what becomes of a new file, created without O_EXCL, that finds `seen` at its name. */
+/* Decides the outcome when a new file, created without O_EXCL, finds the entry `seen` at its
+ * name. */
 enum create_outcome create_outcome(const struct seen *seen);
 
 /* The local renames of one file, and the operations that wait for them (inodes/rename_pin.c). */
@@ -53,24 +55,29 @@ struct rename_pin {
     struct waitq waiters;
 };
 
-/* ---- what this mount knows about the name of an open file ---- */
+/* ---- the state of an open file's name ---- */
 enum name_state {
-    NAME_LINKED,         /* it has a name, or has not been given one yet */
-    NAME_UNVERIFIED,     /* another mount may rename it without knowing that it is open */
-    NAME_DELETE_PENDING, /* its last known name was removed here, but its record may get another */
-    NAME_UNLINKED,       /* it has lost its last name, so changes stay in memory */
-    NAME_LOST            /* it was removed or renamed; changes would be lost, and are refused */
+    NAME_LINKED,     /* the open file has a name, or has not been given one yet */
+    NAME_UNVERIFIED, /* another mount may rename the file without knowing that it is open here */
+    /* this mount removed the file's last known name, but another may still add a link */
+    NAME_DELETE_PENDING,
+    NAME_UNLINKED, /* the file has lost its last name, so changes stay in memory */
+    /* the file was removed or renamed elsewhere; changes would be lost, and are refused */
+    NAME_LOST
 };
 
 enum name_event {
-    NAME_ON_SHARED,       /* another mount has it open, and it is still inline */
-    NAME_ON_PROMOTED,     /* its entry refers to a file record now */
-    NAME_ON_ADDED,        /* it has got a name */
-    NAME_ON_REMOVED,      /* this mount has removed one of its names */
-    NAME_ON_LAST_REMOVED, /* that was the last known name of a file record */
-    NAME_ON_DELETED,      /* it can never get a name again */
-    NAME_ON_NOT_FOUND,    /* a publication has found neither its entry nor its record */
-    NAME_ON_UNTRACEABLE   /* it left its name before its promotion was complete */
+    NAME_ON_SHARED,   /* another mount has the file open, and it is still inline in its entry */
+    NAME_ON_PROMOTED, /* the file's directory entry now refers to a file record */
+    NAME_ON_ADDED,    /* the file has got a name */
+    NAME_ON_REMOVED,  /* this mount has removed one of the file's names */
+    /* this mount has removed the last known name of a file with a file record */
+    NAME_ON_LAST_REMOVED,
+    NAME_ON_DELETED, /* the file is deleted, and can never get a name again */
+    /* a publication has found neither the file's directory entry nor its record */
+    NAME_ON_NOT_FOUND,
+    /* the file left its name before its promotion to a file record was complete */
+    NAME_ON_UNTRACEABLE
 };
 
 /* Returns the state of an open file's name after `event`. `removed`: this mount has removed one of
@@ -86,7 +93,8 @@ bool moves_find(struct slice moves, const struct toystore_op *file, struct slice
 /* Cycle detection for following forwarding pointers from name to name. Starts zeroed. */
 struct trail {
     unsigned steps;
-    struct toystore_op passed; /* the version of a name that was visited earlier */
+    /* version of a directory entry visited earlier; finding it again means a cycle */
+    struct toystore_op passed;
 };
 /* Follows one forwarding pointer: sets *ret_to to the key to which `file` was renamed from the
  * entry `seen`. Returns false if there is no pointer for it, or if `trail` shows a cycle, as after
@@ -95,9 +103,10 @@ bool moves_follow(struct trail *trail, const struct seen *seen, const struct toy
                   struct slice *ret_to);
 /* Marks an entry that got its name through a rename, exchange or link. */
 struct came {
-    struct toystore_op copy_of; /* the version at its old name that it is still a copy of; none: it
-                                   was changed since, or is in a file record */
-    bool replaces;              /* the rename was allowed to replace a file */
+    /* version at the old name of which the entry is still an exact copy; none: the file has changed
+     * since, or has a file record */
+    struct toystore_op copy_of;
+    bool replaces; /* true if the rename was allowed to replace a file */
 };
 bool moves_came(struct slice extra, struct came *ret);
 struct blob *moves_with_came(struct slice extra, struct came came);
