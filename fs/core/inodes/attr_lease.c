@@ -1,4 +1,4 @@
-/* attr_lease: ties cached attributes to the node's leases (PROTOCOL 10).
+/* attr_lease: ties cached attributes to the node's leases (protocol/leases.md#guarantee).
  *
  * The kernel keeps the attributes from a lookup for FS_ATTR_MS, and ends a read at their size
  * without a request. An open file must nevertheless show a remote append at once. The kernel may

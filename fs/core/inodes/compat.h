@@ -30,7 +30,8 @@ void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, 
 /* Returns true if the writer may never see the result of a close by `thread` (0: unknown): the
  * handle is a redirection, the thread is exiting, or it belongs to another process. */
 bool compat_close_is_unchecked(const struct handle *handle, uint32_t thread);
-/* Returns true if this write is a small redirection, which returns only once it is published. */
+/* Returns true for a small write through a shell redirection, which returns only once it is
+ * published. */
 bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_t size);
 /* Returns true if the mount is exported, and `thread` is an NFS server's or cannot be inspected. */
 bool compat_is_nfs_server(const struct fs *fs, uint32_t thread);

@@ -32,18 +32,22 @@ enum {
 
 struct revival {
     struct fs *fs;
-    struct blob *prefix;                      /* key prefix of the directory's entries */
-    struct inode *inode;                      /* held; NULL: not known here */
-    struct slice name;                        /* owned: the key at which it is recreated */
+    struct blob *prefix; /* key prefix of the directory's entries */
+    struct inode *inode; /* reference to the directory's inode; NULL: this mount has none */
+    struct slice name;   /* key at which the directory is recreated; owned */
     struct toystore_op location_op, entry_op; /* versions of the location record and our entry */
     unsigned tries;
-    bool may_be_recreated;     /* by this mount, so its own parent must be checked */
-    struct waitq waiters;      /* wait for the check in progress; a repeat has none */
-    struct waitq next_waiters; /* wait for the next check: this one may predate their puts */
+    /* true if this mount may have recreated the directory, so its parent must be checked too */
+    bool may_be_recreated;
+    /* callers that wait for the check in progress; a background repeat has none */
+    struct waitq waiters;
+    /* callers that wait for the next check, because this one may predate their puts */
+    struct waitq next_waiters;
 
-    uint64_t timer; /* of the next repeat; 0 while a check runs */
+    uint64_t timer; /* timer of the next repeat of the check; 0 while a check runs */
     unsigned pause_ms, empty_listings;
-    struct inode **ancestors; /* held for the repeats, because the kernel may forget them */
+    /* references to the ancestors' inodes, which the kernel may forget before a repeat */
+    struct inode **ancestors;
     size_t ancestor_count, ancestor_capacity;
 };
 

@@ -24,12 +24,14 @@ struct times_update {
     struct fs *fs;
     struct blob *key;
     int64_t at_ns;     /* the times that this mount shows, and will put; 0: no update is pending */
-    int64_t stored_ns; /* the record's mtime, unless another mount has changed it */
-    int64_t known_ctime_ns; /* the record's, as cached at the last change of a name */
-    int64_t changed_ns;     /* when a name last changed, by this mount's clock */
+    int64_t stored_ns; /* the directory's stored mtime, unless another mount has changed it */
+    /* the directory's stored ctime, as cached at the last change of an entry */
+    int64_t known_ctime_ns;
+    int64_t changed_ns; /* when a name last changed, by this mount's clock */
     uint64_t timer;
-    bool durable;       /* an fsync waits for the put */
-    unsigned in_flight; /* of struct times_put; only a caller that cannot wait starts a second */
+    bool durable; /* true if an fsync waits for the put of the times */
+    /* number of puts in flight; only a caller that cannot wait starts a second */
+    unsigned in_flight;
     struct waitq waiters;
 };
 
@@ -37,13 +39,13 @@ struct times_update {
  */
 struct times_put {
     struct times_update *update;
-    struct blob *key;        /* of the record */
+    struct blob *key;        /* key of the directory's own entry */
     struct toystore_op file; /* the directory's id; none: any directory at `key` */
-    int64_t at_ns;           /* the update's time when the record was read */
-    int64_t mtime_ns;        /* that was sent */
-    int64_t read_mtime_ns;   /* of the version that they replace */
+    int64_t at_ns;           /* the pending update's time when the directory's entry was read */
+    int64_t mtime_ns;        /* the mtime that the put has sent */
+    int64_t read_mtime_ns;   /* mtime of the version that the put replaces */
     unsigned conflicts;
-    bool has_searched; /* for the directory's new name */
+    bool has_searched; /* true after a search for the directory's new name */
 };
 
 static struct times_update *update_get_or_create(struct fs *fs, struct slice directory)

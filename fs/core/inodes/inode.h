@@ -32,96 +32,122 @@ struct dir_dentry {
 enum { PATH_PREFETCH_LOOKUPS = 3 };
 /* The latest lookups in a directory, for path prefetch (inodes/path_prefetch.c). */
 struct path_prefetch {
-    uint64_t next[PATH_PREFETCH_LOOKUPS]; /* the nodes found, newest first; 0: none */
-    bool differs;                         /* a lookup has missed, or has found a different node */
-    uint64_t asked_ns;                    /* time of the last prefetch */
-    uint64_t used_ns;                     /* time of the last request for this inode */
+    /* node ids that the latest lookups in the directory found, newest first; 0: none */
+    uint64_t next[PATH_PREFETCH_LOOKUPS];
+    bool differs; /* true if a lookup in the directory has missed, or has found a different node */
+    uint64_t asked_ns; /* time of the last prefetch */
+    uint64_t used_ns;  /* time of the last request for this inode */
 };
 
 /* The last lookup that found a file. */
 struct found_by {
     uint32_t thread;
-    uint64_t key; /* a hash */
+    uint64_t key; /* hash of the key that was looked up */
     uint64_t at_ns;
 };
 
-/* What the kernel has of a regular file. It discards a reply with attributes that has raced with a
- * write, a notification or another reply, and does not report that. */
+/* The state that the kernel is believed to cache for a regular file. The kernel discards a reply
+ * with attributes that has raced with a write, a notification or another reply, and does not report
+ * that. */
 struct kernel_copy {
-    uint64_t size;         /* its size, unless it has discarded a reply unexpectedly */
-    uint64_t size_min;     /* a certain lower bound of its size */
-    uint64_t access;       /* a hash of its mode, owner and group; 0: unknown */
-    uint64_t acl;          /* a hash of the access ACL that it last asked for; 0: none */
-    uint64_t last_access;  /* like `access`, but of the last reply, even if that was discarded */
-    uint64_t last_acl;     /* like `acl`, but kept when the attributes are invalidated */
-    uint64_t changed_ns;   /* when those two last changed, except by its own chmod; 0: never */
-    uint64_t notified_ns;  /* when the last notification ended */
-    uint64_t appended;     /* the number of the content's last append that went through its pages */
-    bool size_has_expired; /* by a write since the last reply, so it asks before using the size */
-    bool is_emptying;      /* the first open discards the pages, and may not have done so yet */
-    struct kernel_refresh *refresh; /* in progress; NULL: none */
+    /* the file size that the kernel has, unless it has discarded a reply unexpectedly */
+    uint64_t size;
+    uint64_t size_min; /* guaranteed lower bound of the file size that the kernel has */
+    uint64_t access;   /* hash of the mode, owner and group that the kernel has; 0: unknown */
+    uint64_t acl;      /* hash of the access ACL that the kernel last requested; 0: none */
+    /* hash of the mode, owner and group in the last reply, even a discarded one */
+    uint64_t last_access;
+    uint64_t last_acl; /* hash of the last access ACL sent to the kernel; survives invalidation */
+    /* when `last_access` or `last_acl` last changed, except by a local chmod; 0: never */
+    uint64_t changed_ns;
+    uint64_t notified_ns; /* when the last cache notification to the kernel ended */
+    /* sequence number of the last logged append that went through the page cache */
+    uint64_t appended;
+    /* true after a write since the last reply: the kernel requests the size before using it */
+    bool size_has_expired;
+    /* true while the kernel may not yet have discarded its pages for the first open */
+    bool is_emptying;
+    /* update of the kernel's pages and size that is in progress; NULL: none */
+    struct kernel_refresh *refresh;
 };
 
 /* A key that leads to an inode. */
 struct name {
     struct list link;
-    struct slice key; /* owned */
+    struct slice key; /* store key of the directory entry; owned */
 };
 
 struct inode {
     struct fs *fs;
-    uint64_t id;              /* the node id that the kernel uses */
-    pool_handle slot;         /* equals `id`, unless the node id is persistent (-o export) */
-    uint32_t generation;      /* of a persistent node id */
-    uint64_t noted;           /* hash of the key at which its NFS handle finds it; 0: unknown */
-    uint64_t lookups;         /* the kernel's lookup count */
-    struct list known;        /* in fs->inodes->known */
-    unsigned busy;            /* references from requests, handles and the content */
-    uint64_t number;          /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
-    bool is_second;           /* an interrupted rename left its FILEID at another name too */
-    struct list names;        /* the first is used to read the inode from the store */
-    struct slice prefix;      /* owned: key prefix of a directory's entries; NULL: its key */
-    struct slice original;    /* owned: a renamed directory's first known key; NULL: none */
-    uint64_t named_ns;        /* when it last got a name */
-    uint64_t put_ns;          /* when this mount's last put of it was acknowledged */
-    struct rename_pin pin;    /* local renames in progress */
-    unsigned links_before;    /* link count before the last local unlink of a hard link */
-    uint64_t unlinked_ns;     /* when that unlink was answered; UINT64_MAX: in progress */
-    bool gone;                /* no known name leads to it any more, or it has none yet */
-    bool removed;             /* a directory or open file that a search did not find */
-    bool is_in_trash;         /* a directory of a removed tree, at the last check (trash_check.h) */
-    uint64_t name_checked_ns; /* a check that began until then does not read its entry again */
-    struct waitq name_waiters; /* the checks that wait for that read */
-    /* A directory in the trash in which a copy is built: the prefix of the directory into which the
-     * copy will move, and which counts as its parent. Otherwise NULL. */
+    uint64_t id; /* the node id that the kernel uses */
+    /* handle in the inode pool; equals `id`, unless the node id is persistent (-o export) */
+    pool_handle slot;
+    uint32_t generation; /* generation number in NFS file handles, if the node id is persistent */
+    uint64_t noted;      /* hash of the key that the inode's NFS handle record has; 0: unknown */
+    uint64_t lookups;    /* the kernel's lookup count */
+    struct list known;   /* in fs->inodes->known */
+    unsigned busy;       /* references from requests, handles and the content */
+    uint64_t number;     /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
+    bool is_second; /* true if an interrupted rename has left another file with the same FILEID */
+    /* the inode's known keys (struct name); the first is used to read it from the store */
+    struct list names;
+    /* key prefix of a directory's entries; owned; NULL: the directory's own key */
+    struct slice prefix;
+    struct slice original; /* owned: a renamed directory's first known key; NULL: none */
+    uint64_t named_ns;     /* when the inode last got a name */
+    uint64_t put_ns;       /* when this mount's last put of the file was acknowledged */
+    /* this mount's renames of the file that are in progress, and their waiters */
+    struct rename_pin pin;
+    unsigned links_before; /* link count before the last local unlink of a hard link */
+    /* when the last local unlink of a hard link was answered; UINT64_MAX: in progress */
+    uint64_t unlinked_ns;
+    bool gone;    /* true if no known name leads to the inode any more, or it has none yet */
+    bool removed; /* true for a directory or open file that a search of the store did not find */
+    /* true if the last check found this directory in a removed tree (trash_check.h) */
+    bool is_in_trash;
+    /* trash checks that began up to this time do not read this directory's entry again */
+    uint64_t name_checked_ns;
+    struct waitq name_waiters; /* trash checks that wait for the read of this directory's entry */
+    /* For a directory in the trash in which a copy of a tree is built: the key prefix of the
+     * directory into which the copy will move, and which counts as its parent. Otherwise NULL. */
     struct blob *destination;
     struct seen seen;
-    uint32_t acl_withheld;     /* mode bits that the ACL in seen's file record withholds */
-    struct list valued;        /* in fs->inodes->valued, when seen.value is kept */
-    struct content *content;   /* open or with unpublished changes; else NULL */
-    uint64_t creator;          /* the handle that has created the file, perhaps closed; 0: none */
-    uint64_t told;             /* the version whose attributes the kernel has; 0: none */
-    struct dir_dentry told_at; /* a directory's dentry (inodes/dir_dentry.c) */
+    /* mode bits that are hidden because the ACL in the cached file record denies them */
+    uint32_t acl_withheld;
+    struct list valued; /* link in fs->inodes->valued, while the inode caches seen.value */
+    /* the file's data while it is open or has unpublished changes; otherwise NULL */
+    struct content *content;
+    uint64_t creator; /* id of the handle that created the file, perhaps closed by now; 0: none */
+    uint64_t told;    /* hash of the file version whose attributes the kernel has; 0: none */
+    /* the dentry under which the kernel caches this directory (inodes/dir_dentry.c) */
+    struct dir_dentry told_at;
     struct path_prefetch way;
     struct found_by found_by;
-    bool watched;         /* an inotify or fanotify watch is, or was, on it (changes/watched.c) */
-    bool shown;           /* the last lookup at `told_at` returned this inode */
-    uint64_t pages;       /* the version in the kernel's page cache; 0: unknown */
-    unsigned paged_opens; /* handles that use the page cache */
-    unsigned mappers;     /* those among them that allow a writable mapping */
-    unsigned dropping;    /* page cache invalidations in progress */
+    /* true if the inode has or had an inotify or fanotify watch (changes/watched.c) */
+    bool watched;
+    bool shown;           /* true if the last lookup of the dentry `told_at` returned this inode */
+    uint64_t pages;       /* hash of the file version in the kernel's page cache; 0: unknown */
+    unsigned paged_opens; /* number of open handles that use the kernel's page cache */
+    /* number of open handles that use the page cache and allow a writable mapping */
+    unsigned mappers;
+    unsigned dropping; /* page cache invalidations in progress */
     struct kernel_copy kernel;
     struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
-    int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
-    int64_t mtime_set_ns;    /* when any mount set its mtime, which earlier changes then keep */
+    /* when a program set this directory's times; earlier changes of entries leave them alone */
+    int64_t times_set_ns;
+    /* when any mount last set this directory's mtime; earlier changes of entries leave it alone */
+    int64_t mtime_set_ns;
     enum control control;
-    unsigned report_opens;     /* handles that have a text of this control file */
-    uint64_t moment_us;        /* CONTROL_SNAPSHOT: the snapshot's time */
-    bool moment_entered;       /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
-    struct file_locks *locked; /* locks/locks.h; NULL: not locked recently */
-    struct lock_hints
-        *lock_hints;  /* fs/core/locks allocates it; freed with the inode; may be NULL */
-    bool has_mutexes; /* an LMDB lock file, which processes use as shared memory */
+    unsigned report_opens; /* number of open handles that hold the text of this control file */
+    uint64_t moment_us;    /* CONTROL_SNAPSHOT: the snapshot's time */
+    /* CONTROL_SNAPSHOT: true if fs_snapshot_enter() has been called for this directory */
+    bool moment_entered;
+    /* the file's lock state (locks/locks.h); NULL: not locked recently */
+    struct file_locks *locked;
+    /* lock history that outlives `locked`; allocated by fs/core/locks, freed with the inode; may be
+     * NULL */
+    struct lock_hints *lock_hints;
+    bool has_mutexes; /* true for an LMDB lock file, which processes use as shared memory */
 };
 
 /* A thread whose call has just failed with ESTALE. The kernel repeats the lookup only once. */
@@ -129,34 +155,39 @@ struct open_retry {
     struct list link; /* in fs->inodes->retries */
     uint32_t thread;
     uint64_t until_ns;
-    uint64_t node;          /* result of the repeated lookup; 0: none yet */
-    uint64_t refused;       /* the node of the failed call */
-    bool has_found_refused; /* in a lookup since then */
+    uint64_t node;    /* node id that the repeated lookup has found; 0: none yet */
+    uint64_t refused; /* node id on which the call failed with ESTALE */
+    /* true if a lookup since the failure has returned the node `refused` again */
+    bool has_found_refused;
 };
 
 /* The inode table of a file system. */
 struct inodes {
     struct pool all, handles;
     struct map by_key;    /* inodes, by the keys of their names */
-    struct map by_prefix; /* directories */
-    struct map by_place;  /* directories, by kernel dentry (dir_dentry.c) */
+    struct map by_prefix; /* directory inodes, by the key prefix of their entries */
+    struct map by_place;  /* directory inodes, by kernel dentry (dir_dentry.c) */
     struct map by_file;   /* inodes of files, by FILEID */
-    struct map by_node;   /* inodes with a persistent node id */
+    struct map by_node;   /* inodes with a persistent node id (-o export), by that id */
     struct map touched;   /* pending updates of directory times, by prefix (dir_times.c) */
-    struct map parents;   /* parent checks in progress, by prefix (dir_recreate.c) */
+    /* running checks that a new entry's parent exists, by key prefix (dir_recreate.c) */
+    struct map parents;
     struct list unsynced; /* recently put names, oldest first (unsynced.c) */
     size_t unsynced_count;
     struct slab unsynced_slab;
     struct list second_looks; /* rechecks of removed directories (second_look.c) */
-    bool is_ending;           /* fs_drain() has begun, so no failed check or recheck is repeated */
-    size_t unchecked_parents; /* checks that have ended without an answer since */
-    struct list known;        /* non-directories that the kernel caches, in LRU order */
+    /* true once fs_drain() has begun: failed checks of directories are not repeated */
+    bool is_ending;
+    /* checks of parent directories that have ended without an answer since fs_drain() */
+    size_t unchecked_parents;
+    struct list known; /* non-directories that the kernel caches, in LRU order */
     size_t known_count;
-    struct list valued; /* inodes that cache their value */
+    struct list valued; /* inodes that cache the value of their directory entry or file record */
     size_t valued_bytes;
-    struct list attr_grants; /* oldest first (attr_lease.c) */
+    /* attributes that the kernel caches under a lease, oldest first (attr_lease.c) */
+    struct list attr_grants;
     size_t attr_grant_count;
-    struct list retries; /* requests/open_retry.c */
+    struct list retries; /* threads that repeat a call after ESTALE (struct open_retry) */
 };
 
 /* ---- inodes/table.c ---- */
@@ -236,7 +267,8 @@ bool inode_is(const struct inode *inode, const struct seen *seen);
 /* Finds or creates the inode for the entry `seen` at `key`, and returns a reference. `parent` is
  * the node under which the kernel gets the entry; 0 if the kernel does not get it. */
 struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen);
-/* The same for an entry that shares only its FILEID with an inline file under another name. */
+/* Like inode_for(), for an entry that is a separate file, although an inline file under another
+ * name has the same FILEID. */
 struct inode *inode_for_second(struct fs *fs, uint64_t parent, struct slice key,
                                const struct seen *seen);
 /* Returns a reference to the inode's content. If there is none, creates one, not yet loaded. */
@@ -265,7 +297,8 @@ bool inode_may_rebase(const struct inode *inode);
  * then shows the mode, owner and ACL of the cached version, by which the kernel judges all calls.
  */
 bool inode_holds_old_version(const struct inode *inode);
-enum version_asker { ASKER_READS, ASKER_STATS }; /* a read or seek on a handle; a stat or lookup */
+/* The request that has found a newer file version: a read or seek, or a stat or lookup. */
+enum version_asker { ASKER_READS, ASKER_STATS };
 /* Switches an open file to the newest version, `seen`. Unless that version only appends, the switch
  * requires that no reader is in the middle of the old one, because the kernel has read ahead.
  * `done` may run synchronously. An error changes nothing. */
@@ -280,9 +313,11 @@ void inode_names_changed(struct inode *inode, int64_t ctime_ns);
 
 /* ---- inodes/reduced_mode.c ---- */
 
-/* Call it before caching `seen`, whose file record may later be dropped from the cache. */
+/* Saves in the inode the mode bits that the ACL of `seen` withholds. Call it before caching `seen`,
+ * whose file record may later be dropped from the cache. */
 void reduced_mode_note_version(struct inode *inode, const struct seen *seen);
-/* The same for a published version, which is cached without its file record. */
+/* Saves in the inode the mode bits that the ACL of `image` withholds. For a published version,
+ * which is cached without its file record. */
 void reduced_mode_note_image(struct inode *inode, const struct image *image);
 /* Returns the mode that callers get for `image`, or with NULL for the inode's cached version. */
 uint32_t inode_shown_mode(const struct inode *inode, const struct image *image);
@@ -313,10 +348,11 @@ void inode_note_resized(struct inode *inode, uint64_t size);
 void inode_note_extended(struct inode *inode, uint64_t end);
 /* Records the access ACL, possibly empty, that the kernel gets for its permission checks. */
 void inode_note_acl(struct inode *inode, struct slice acl);
-/* Returns true if the kernel has another mode or owner than the loaded file shows, or, with
- * `needs_size`, takes the file for longer. Only a reply corrects that. */
+/* Returns true if the kernel has another mode or owner than the loaded file, or, with `needs_size`,
+ * a larger size. Only a reply with attributes corrects that. */
 bool inode_needs_reply(const struct inode *inode, bool needs_size);
-bool inode_is_oversized(const struct inode *inode); /* the kernel takes the file for longer */
+/* Returns true if the kernel's cached size of the file is larger than the actual size. */
+bool inode_is_oversized(const struct inode *inode);
 /* Returns true if the kernel has another mode, owner or ACL than the loaded file. */
 bool inode_is_misjudged(const struct inode *inode);
 /* The longest time that a thread is assumed to take from a permission check to its open. */
@@ -327,7 +363,8 @@ bool inode_was_misjudged(struct inode *inode, uint64_t asked_ns);
 
 /* Invalidates the kernel's cached attributes. */
 void inode_invalidate_attr(struct inode *inode);
-/* At an open: invalidates them unless they are of the current version, and under a lease. */
+/* Invalidates the kernel's cached attributes at an open, unless they are of the current version and
+ * under a lease. */
 void inode_check_attr(struct inode *inode);
 /* Invalidates a range of the kernel's page cache (size 0: to the end). Calls `done` (may be NULL)
  * when the pages are gone, possibly synchronously. */
@@ -346,12 +383,15 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
 
 /* ---- inodes/kernel_refresh.c. Each `done` gets 0, possibly synchronously. A request that holds a
  * page lock, or blocks writeback, must not wait: a cached write, a read, a truncation. ---- */
-enum refresh_cause { REFRESH_BEFORE_REPLY, REFRESH_IN_BACKGROUND }; /* a reply with attributes */
+/* Whether a reply with attributes waits for the refresh of the kernel's pages and size. */
+enum refresh_cause { REFRESH_BEFORE_REPLY, REFRESH_IN_BACKGROUND };
 /* Starts to bring the kernel's pages and size up to the view of the loaded content. */
 void inode_refresh_kernel(struct inode *inode, enum refresh_cause cause);
-/* Calls `done` when the refreshes so far have ended. */
+/* Calls `done` when the updates of the kernel's pages and size that were started so far have
+ * ended. */
 void inode_wait_refreshed(struct inode *inode, waitq_fn *done, void *arg);
-/* Calls `done` when a LOOKUP or GETATTR may be answered. */
+/* Calls `done` when the kernel's pages and size are current enough to answer a LOOKUP or
+ * GETATTR. */
 void inode_refresh_for_attr(struct inode *inode, waitq_fn *done, void *arg);
 /* Calls `done` when the kernel's size covers the loaded content, and no refresh is left. */
 void inode_refresh_for_open(struct inode *inode, waitq_fn *done, void *arg);
@@ -359,7 +399,8 @@ void inode_refresh_for_open(struct inode *inode, waitq_fn *done, void *arg);
 /* ---- inodes/attr_lease.c ---- */
 /* Returns true if no other mount can have changed the version that the inode shows. */
 bool inode_is_leased(const struct inode *inode);
-/* Like inode_fresh(), for an open or a GETATTR, which need not follow a lookup. */
+/* Returns true if the cached version may answer an open or a GETATTR without revalidation. Stricter
+ * than inode_fresh(), because these requests need not follow a lookup. */
 bool inode_is_current(const struct inode *inode);
 /* Returns true if the kernel may cache the inode's attributes for FS_ATTR_MS from now. */
 bool inode_grant_attr(struct inode *inode);
@@ -368,8 +409,8 @@ void attr_grants_revoke(struct fs *fs, uint64_t hash);
 void attr_grants_free(struct fs *fs);
 
 /* ---- inodes/page_diff.c: page copies, so that writeback stores only the changed bytes ---- */
-/* Starts keeping page copies, until the file is closed. Returns true if this call started it; the
- * kernel's present pages are then invalidated. */
+/* Starts keeping copies of the file's pages in the kernel, until the file is closed. Returns true
+ * if this call started it; the kernel's present pages are then invalidated. */
 bool page_diff_begin(struct inode *inode);
 void page_diff_end(struct inode *inode);
 /* These three update the page copies after a read, a write or the zeroing of a range, so that the
@@ -456,27 +497,29 @@ void dir_times_on_version(struct inode *directory, const struct seen *seen);
 /* Call when `thread` opens `directory`. A root without a record has no times that other mounts
  * could change, so each listing by an NFS server advances them, and the clients list it again. */
 void dir_times_on_listing(struct inode *directory, uint32_t thread);
-/* Returns the stored time `known_ns`, adjusted for a pending local update. */
+/* Returns the directory's stored time `known_ns`, adjusted for a pending local update. */
 int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns);
-/* Likewise for the mtime, which stays if another mount has set it since the last local change. */
+/* Returns the directory's stored mtime `known_ns`, adjusted for a pending local update, unless
+ * another mount has set the mtime since the last local change. */
 int64_t dir_times_effective_mtime(struct fs *fs, struct slice directory, int64_t known_ns);
-/* Discards the pending update, because a program sets the times explicitly. Calls `done` when no
- * put of the times is in flight, possibly synchronously. */
+/* Discards the pending update of the directory's times, because a program sets the times
+ * explicitly. Calls `done` when no put of the times is in flight, possibly synchronously. */
 void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg);
-/* Restarts the delay of the pending update, whose put would conflict with the directory's removal.
- * Calls `done` when no put is in flight. If the directory stays, dir_times_put_now() ends the
- * delay. */
+/* Restarts the delay of the pending update of times, whose put would conflict with the directory's
+ * removal. Calls `done` when no put is in flight. If the directory stays, dir_times_put_now() ends
+ * the delay. */
 void dir_times_postpone(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                         void *arg);
 void dir_times_put_now(struct fs *fs, struct slice directory);
-/* Puts the pending update now, durably. Calls `done` when no put is in flight, possibly
- * synchronously. */
+/* Puts the pending update of the directory's times now, durably. Calls `done` when no put is in
+ * flight, possibly synchronously. */
 void dir_times_sync(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                     void *arg);
-void dir_times_flush(struct fs *fs); /* puts all pending updates now */
-/* Like dir_times_flush(), and returns the number of directories with a put in flight. Calls `done`
- * once for each of them when its puts have ended, never before returning. */
+void dir_times_flush(struct fs *fs); /* puts the pending times of all directories now */
+/* Puts the pending times of all directories now, and returns the number of directories with a put
+ * in flight. Calls `done` once for each of them when its puts have ended, never before
+ * returning. */
 size_t dir_times_flush_and_wait(struct fs *fs, void (*done)(void *arg, int error), void *arg);
 void dir_times_free(struct fs *fs);
 
@@ -494,8 +537,9 @@ struct toystore_attributes fresh_attributes(struct inode *parent, mode_t mode,
  * ---- */
 struct firm;
 void unsynced_note(struct fs *fs, struct slice key);
-void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm);
-/* A put of this name has been reported as lost, and must not fail the next fsync too. */
+void unsynced_add(struct fs *fs, struct slice directory, struct firm *sync_set);
+/* Forgets the version of the recently put name `key`, whose loss has been reported, so that it does
+ * not fail the next fsync of its directory too. */
 void unsynced_lost(struct fs *fs, struct slice key);
 /* Forgets the directory's names that were put before `asked_ns`, which are now durable. */
 void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns);
@@ -505,7 +549,7 @@ void unsynced_free(struct fs *fs);
 enum removal_quorum {
     REMOVAL_MAYBE_SLOPPY,
     REMOVAL_STRICT
-}; /* of the listing that found it empty */
+}; /* The quorum of the listing by which rmdir found a directory empty. */
 /* Schedules another listing of the key prefix `directory` after rmdir of `name`. If a concurrent
  * create has left an entry in it, the directory is recreated. */
 void second_look(struct fs *fs, struct slice name, struct slice directory,
@@ -517,33 +561,43 @@ struct dir;
 
 /* The evidence that a handle is a shell redirection; see inodes/compat.h. */
 struct redirection_signs {
-    uint64_t program;     /* that the opener ran; 0: unknown, or not needed */
-    bool only_inheritors; /* every close before the first write came from another thread */
-    bool is_assumed;      /* the first writer could not be inspected */
-    uint64_t start, end;  /* of the latest write */
+    uint64_t program;     /* hash of the opener's program name; 0: unknown, or not needed */
+    bool only_inheritors; /* true if every close before the first write came from another thread */
+    /* true if a redirection is assumed, because the first writer could not be inspected */
+    bool is_assumed;
+    uint64_t start, end; /* byte range of the handle's latest write */
 };
 
 struct handle {
     uint64_t id;
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode of the open file or directory */
     struct content *content;
     int flags;
-    bool redirection; /* a shell's >; before the first write: it may be one */
+    /* true for a shell's `>` redirection; before the first write: if it may be one */
+    bool redirection;
     struct redirection_signs signs;
     bool written, flushed, made, truncates, direct;
-    bool unconfirmed;       /* no program has seen a result for its acknowledged changes yet */
-    bool has_deferred;      /* its opener's change of attributes has returned unpublished */
-    bool reading;           /* has started reading, and has not reached the end */
-    bool lock_lost;         /* another mount may have taken its lock */
-    uint32_t pid;           /* the thread that opened it */
-    uint32_t writer;        /* the thread that wrote first; 0: unknown */
-    uint32_t process;       /* the process of `pid`; 0: unknown */
-    bool traced;            /* `process` has been looked up */
-    uint64_t truncated;     /* number of its truncation among the content's changes */
-    uint64_t failures_told; /* how many of the content's failures were reported to it */
-    int owed;           /* a write reported this earlier failure; fsync and close report it too */
+    /* true if no program has yet got the result of publishing the handle's changes */
+    bool unconfirmed;
+    /* true if a change of attributes by the opener has returned before its publication */
+    bool has_deferred;
+    /* true if the handle has started reading, and has not reached the end of the file */
+    bool reading;
+    /* true if another mount may have taken a lock that was held through this handle */
+    bool lock_lost;
+    uint32_t pid;     /* id of the thread that opened the file */
+    uint32_t writer;  /* the thread that wrote first; 0: unknown */
+    uint32_t process; /* id of the process that opened the file; 0: unknown */
+    bool traced;      /* true once the opener's process id has been looked up */
+    /* sequence number of this handle's truncation among the file's logged changes */
+    uint64_t truncated;
+    /* number of the file's failed publications that were reported to this handle */
+    uint64_t failures_told;
+    /* error of an earlier failure that a write has reported; fsync and close report it too */
+    int owed;
     uint64_t read_next; /* offset of the next sequential read */
-    struct writing *last_append; /* that has no reply yet (requests/write.c) */
+    /* the handle's latest append, while it has no reply yet (requests/write.c) */
+    struct writing *last_append;
     struct window read_window;
     char *text; /* the text of a control file */
     struct dir *dir;
@@ -582,8 +636,8 @@ int handle_mark_reported(struct handle *handle, int error);
  * has been closed. Otherwise returns NULL. */
 struct handle *handle_of_creator(const struct inode *inode, uint32_t thread);
 
-/* Call it when the handle ends. If no program has learned what has become of its changes, reports
- * their loss, now or when it happens. */
+/* Arranges that a loss of the handle's changes is reported, now or when it happens, if no program
+ * has got the result of their publication. Call it when the handle ends. */
 void handle_leave_changes(struct handle *handle);
 
 /* Returns true if the handle's FLUSH or RELEASE must publish the file's content. */
@@ -594,7 +648,7 @@ bool handle_close_publishes(const struct handle *handle);
  * `done` (may be NULL) with 0 when the parent exists or cannot be checked, possibly synchronously.
  * In the second case, the check is repeated in the background. */
 void parent_check(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
-/* Starts those repeats now, because the process is about to end. */
+/* Repeats all postponed checks of parent_check() now, because the process is about to end. */
 void parents_flush(struct fs *fs);
 
 #endif

@@ -1,4 +1,5 @@
-/* inode_state: the private parts of this module in the state of a handover (store/state_io.h). */
+/* inode_state: serializes page copies, unsynced names and directory times for a mount's handover to
+ * a new process (store/state_io.h). */
 #ifndef TOYSTORE_FS_INODES_INODE_STATE_H
 #define TOYSTORE_FS_INODES_INODE_STATE_H
 

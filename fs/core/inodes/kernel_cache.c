@@ -233,7 +233,7 @@ void inode_check_attr(struct inode *inode)
 }
 
 struct page_drop {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode whose pages are being invalidated */
     void (*done)(void *arg);
     void *arg;
 };
@@ -271,7 +271,7 @@ void inode_drop_pages(struct inode *inode, uint64_t offset, uint64_t size, void 
 /* A wait that ends with an invalidation or with a timer, whichever comes first. */
 struct bounded_drop {
     struct fs *fs;
-    uint64_t timer; /* 0: it has fired, and `done` has been called */
+    uint64_t timer; /* timer that limits the wait; 0: it has fired, and `done` has been called */
     void (*done)(void *arg);
     void *arg;
 };

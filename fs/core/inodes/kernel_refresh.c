@@ -17,11 +17,13 @@
 enum { DEFERRAL_MS = 20 };
 
 struct kernel_refresh {
-    struct content *content; /* a reference */
-    uint64_t wanted, begun;  /* numbers of rounds; `begun` is 0 while the first is deferred */
-    uint64_t stored_size;    /* that the round gives to the kernel */
-    uint64_t logged;         /* the content's changes when its last byte was read */
-    struct waitq waiters;    /* by the round that they need */
+    struct content *content; /* reference to the open file */
+    /* numbers of the last refresh round requested and begun; `begun` is 0 while the first is
+     * deferred */
+    uint64_t wanted, begun;
+    uint64_t stored_size; /* the file size that this round gives to the kernel */
+    uint64_t logged;      /* content->logged when the file's last byte was read */
+    struct waitq waiters; /* waiting callers, by the number of the round that they need */
 };
 
 static void round_begin(struct kernel_refresh *refresh);

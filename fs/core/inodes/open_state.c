@@ -33,7 +33,7 @@ bool inode_holds_old_version(const struct inode *inode)
 }
 
 struct follow_op {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode that switches to a newer version */
     enum version_asker asker;
     void (*done)(void *arg, int error);
     void *arg;

@@ -13,8 +13,8 @@
 enum { TWIN_SIZE = 4096, TWINS_MAX = 8192, RUNS_MAX = 64, GAP_MAX = 15 };
 
 struct page_diff {
-    struct map pages;    /* twins, by page number */
-    struct map evicting; /* twins of pages that the kernel is dropping */
+    struct map pages;    /* copies of the kernel's pages, by page number */
+    struct map evicting; /* copies of the pages that the kernel is dropping */
 };
 
 bool page_diff_begin(struct inode *inode)

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 struct revalidation {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode being revalidated */
     bool brief;
     unsigned deadline_ms, location_reads;
     struct toystore_op location_version; /* version of the location record that was last followed */

@@ -1,8 +1,6 @@
-/* second_look: a directory that was removed is listed once more, after the deadline of puts: who
- * made a name in it when it was looked at may have been told OK since.
- *
- * Enters from rmdir (requests/rmdir.c); leaves to store/submit.c, and to inodes/parent.c,
- * which revives it. */
+/* second_look: lists a removed directory once more, after the deadline of puts. A create that was
+ * in flight during the rmdir may have succeeded since. The directory is then recreated
+ * (inodes/dir_recreate.c). */
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
 
@@ -12,16 +10,20 @@ enum { LATER_MS = 1000 }; /* than the deadline */
 enum { LISTINGS_MAX = 16, FAILURE_PAUSE_MS = 5000 };
 
 struct second_look {
-    struct list link; /* in fs->inodes->second_looks, until it begins */
+    struct list link; /* in fs->inodes->second_looks, until the listing begins */
     struct fs *fs;
     uint64_t timer;
     unsigned listings;
     int64_t removed_ns;
     enum removal_quorum quorum;
-    bool may_be_reused; /* until directories move, a new one of that name has its entries there */
-    struct inode *directory; /* held; NULL: not known here */
-    struct slice name;       /* owned: the key from which the directory was removed */
-    struct slice key; /* owned: of a child that never was, so that its parent is the directory */
+    /* true if a new directory of this name would get the same key prefix, as before directory
+     * renames are supported */
+    bool may_be_reused;
+    /* reference to the removed directory's inode; NULL: this mount has none */
+    struct inode *directory;
+    struct slice name; /* owned: the key from which the directory was removed */
+    /* key of a made-up child of the directory, to pass to parent_check(); owned */
+    struct slice key;
 };
 
 static void second_free(struct second_look *look_again)

@@ -16,13 +16,14 @@ enum {
 };
 
 struct trash_check {
-    struct inode *directory; /* held */
+    struct inode *directory; /* reference to the directory being checked */
     uint64_t since_ns;
     /* The directory may have left an ancestor just before that went into the trash. A walk that
      * ends there is therefore repeated, with entries that were read afterwards. */
     bool is_confirming;
     unsigned reads, locations;
-    struct toystore_op unknown; /* the FILEID of the parent without an inode */
+    /* FILEID of an ancestor directory for which this mount has no inode */
+    struct toystore_op unknown;
     waitq_fn *go;
     void *arg;
 };

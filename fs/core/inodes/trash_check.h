@@ -1,4 +1,5 @@
-/* trash_check: finds out whether a directory belongs to a tree in the trash (PROTOCOL 27).
+/* trash_check: finds out whether a directory belongs to a tree in the trash
+ * (protocol/trees.md#removal).
  *
  * A process can keep its working directory in a tree that `toystore rm -r` has detached. A name
  * that it created there would be deleted, and be in no snapshot. Only the top of the tree has

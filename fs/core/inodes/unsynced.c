@@ -10,8 +10,9 @@ enum { UNSYNCED_MS = 30000, UNSYNCED_MAX = 65536 };
 struct unsynced {
     struct list link;
     uint64_t at_ns;
-    struct slice key;       /* stored after the struct */
-    struct toystore_op put; /* zero if it is not known, as after a handover */
+    struct slice key; /* key of the directory entry; its bytes follow the struct */
+    /* op id of the entry's put; zero if it is not known, as after a handover */
+    struct toystore_op put;
 };
 
 static void unsynced_forget(struct fs *fs, struct unsynced *unsynced)
@@ -63,11 +64,11 @@ void unsynced_free(struct fs *fs)
     unsynced_forget(fs, container_of(link, struct unsynced, link));
 }
 
-void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm)
+void unsynced_add(struct fs *fs, struct slice directory, struct firm *sync_set)
 {
     LIST_ITEMS (const struct unsynced, unsynced, &fs->inodes->unsynced, link)
         if (slice_equal(key_parent_of(unsynced->key), directory))
-            firm_name(firm, unsynced->key, unsynced->put);
+            firm_name(sync_set, unsynced->key, unsynced->put);
 }
 
 void unsynced_lost(struct fs *fs, struct slice key)
