@@ -1,9 +1,11 @@
-/* control: the directory .toystore/ of a mount: what the node knows, for cat and for scripts.
- * Answered from local memory, so that it works when the cluster does not; never listed.
+/* control: the virtual directory .toystore/ of a mount, whose files are the node's reports. They
+ * are served from local memory, so they work while the cluster is down. The root's listing omits
+ * the directory.
  *
  *     members  ring  status  metrics  locate/KEY (with %2F for each / of the key)
  *
- * at/ and conflicts/ beside them ask the cluster: listing/snapshots.c, listing/conflicts.c. */
+ * Its subdirectories at/ and conflicts/ read from the cluster: listing/snapshots.c,
+ * listing/conflicts.c. */
 #include "fs/core/listing/control.h"
 #include "fs/core/inodes/inode.h"
 

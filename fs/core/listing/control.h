@@ -17,8 +17,8 @@ bool control_name(const struct inode *parent, const char *name);
 /* Builds the key for a new entry. Returns a negative errno if `name` may not be created in
  * `parent`. */
 int new_name_key(struct inode *parent, const char *name, struct slice *ret_key);
-/* Like new_name_key(), after a lookup has found the name missing. -ENOENT: that lookup has found
- * `parent` in the trash. */
+/* Builds the key for a new entry like new_name_key(), after a lookup has found the name missing.
+ * -ENOENT: that lookup has found `parent` in the trash. */
 int missing_name_key(struct inode *parent, const char *name, struct slice *ret_key);
 int control_open(struct inode *inode, struct handle *handle);
 void control_list(struct inode *inode, uint64_t offset, fs_entry_fn *entry, void *arg);

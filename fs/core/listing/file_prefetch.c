@@ -22,22 +22,23 @@ struct listed_file {
 
 /* The reader's progress in one order, as positions in that order. */
 struct progress {
-    size_t next;      /* after the file that was opened last; 0: none was opened */
-    size_t requested; /* the files before it need no further request */
+    size_t next;      /* index after the file that was opened last; 0: none was opened */
+    size_t requested; /* the files before this index need no further prefetch */
 };
 
 struct listed_dir {
     struct list link; /* in file_prefetch.dirs */
     struct blob *prefix;
     uint64_t last_cookie, opened_ns;
-    struct listed_file *files; /* in the order of the listing */
+    struct listed_file *files; /* the directory's regular files, in the order of the listing */
     size_t count;
-    const struct listed_file **sorted; /* by name; NULL until an open needs it */
+    /* the same files sorted by name; NULL until an open needs that order */
+    const struct listed_file **sorted;
     struct progress progress[ORDERS];
 };
 
 struct file_prefetch {
-    struct list dirs; /* the most recently used is last */
+    struct list dirs; /* recently listed directories; the most recently used is last */
     size_t dir_count, name_count;
     unsigned streaks[ORDERS];
     uint64_t opened_ns;

@@ -9,7 +9,7 @@
 
 enum {
     FILE_PREFETCH_WINDOW_MAX = 32,   /* files that are requested ahead of the reader */
-    FILE_PREFETCH_NAMES_MAX = 32768, /* that are remembered, of all directories together */
+    FILE_PREFETCH_NAMES_MAX = 32768, /* listed names that are remembered, over all directories */
     FILE_PREFETCH_DIRECTORIES_MAX = 32
 };
 

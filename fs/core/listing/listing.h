@@ -6,8 +6,9 @@
 
 void fs_opendir(struct fs *fs, uint64_t node, struct fs_caller caller, fs_done_fn *done, void *arg);
 struct fs_entry {
-    struct stat attr;  /* st_ino and the type; all attributes if `node` is set */
-    uint64_t node;     /* counts as a lookup if the entry is accepted; 0: needs a LOOKUP */
+    struct stat attr; /* st_ino and the type; all attributes if `node` is set */
+    /* node id, which counts as a lookup if the entry is accepted; 0: needs a LOOKUP */
+    uint64_t node;
     unsigned valid_us; /* how long the name and attributes may be cached */
 };
 /* Calls `entry` for each name after `offset`, until it returns false because its buffer is full. At

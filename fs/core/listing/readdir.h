@@ -11,27 +11,30 @@ void handle_free_dir(struct handle *handle);
 struct dir_entry {
     char *name;
     uint64_t cookie;
-    struct seen seen; /* as the listing has it: without value and extra */
-    bool siblings;    /* the name has conflicting versions */
+    /* the entry's version and attributes from the listing, without value and `extra` */
+    struct seen seen;
+    bool siblings; /* true if the name has conflicting versions */
 };
 
 /* An open directory, with the entries after the cookie `after` as they were last listed. */
 struct dir {
     struct list link; /* in fs->dirs */
     uint64_t handle;
-    struct inode *inode; /* the handle's */
-    uint32_t mark;       /* directory_mark() when the listing was requested */
-    uint32_t pid;        /* the thread that opened it */
+    struct inode *inode; /* the directory's inode, which the handle holds */
+    /* the directory's change counter (directory_mark()) when the listing was requested */
+    uint32_t mark;
+    uint32_t pid; /* id of the thread that opened the directory */
     struct dir_entry *entries;
     size_t count, last_found;
-    size_t ahead;          /* file records were prefetched up to this index */
-    uint64_t after, at_ns; /* at_ns: when it was answered */
+    size_t ahead; /* file records were prefetched up to this index */
+    /* cookie after which the cached listing begins, and when that listing was answered */
+    uint64_t after, at_ns;
     bool valid, more;
-    bool cut;    /* the last reply had only a few entries, although more would fit */
-    bool looked; /* the reader has looked up a name in the directory */
+    bool cut; /* true if the last readdir reply had only a few entries, although more would fit */
+    bool looked; /* true if the reader has looked up a name in the directory */
 };
 
-/* ---- listing/plus.c: attributes of what was listed ---- */
+/* ---- listing/plus.c: attributes of listed entries ---- */
 
 /* Returns true if the listing's attributes may still be used: it is less than `ms` old, and this
  * mount has not changed the directory since. */

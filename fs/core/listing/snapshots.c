@@ -32,11 +32,12 @@ static int each_name(const char *list, bool (*each)(void *arg, const char *name,
 /* ---- reading the list ---- */
 
 struct moments_call {
-    struct inode *directory; /* held */
+    struct inode *directory; /* reference to the inode of .toystore/at */
     void (*listed)(struct moments_call *request, const char *list);
-    struct slice key; /* owned: of the name that is looked up */
+    struct slice key; /* key of the name that is looked up; owned */
     uint64_t found_us;
-    uint64_t handle, offset, position; /* of a listing */
+    /* for a readdir: the directory handle and the place in the listing */
+    uint64_t handle, offset, position;
     fs_entry_fn *entry;
     fs_done_fn *done;
     void *arg;
