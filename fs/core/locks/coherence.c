@@ -11,10 +11,10 @@
 enum { LINEAGE_MAX = 64 };
 
 struct coherence {
-    struct inode *inode; /* held: the locked file */
+    struct inode *inode; /* reference to the locked file's inode */
     uint32_t process;
     size_t pending;
-    int error; /* of the locked file */
+    int error; /* negative errno for the locked file itself, or 0 */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -61,7 +61,7 @@ static bool may_have_written(uint32_t process, const struct content *content)
 struct lineage {
     uint32_t processes[LINEAGE_MAX];
     size_t count;
-    bool traced; /* the ancestors were read; before that, count is 1 */
+    bool traced; /* true once the process's ancestors were read; before that, `count` is 1 */
 };
 
 static bool lineage_has(struct lineage *lineage, const struct fs *fs, uint32_t process)
@@ -156,7 +156,7 @@ void lock_flush_deferred(struct inode *inode, const uint32_t *processes, size_t 
 /* The revalidation of one file. */
 struct revalidation {
     struct coherence *coherence;
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode being revalidated */
     bool locked;
 };
 

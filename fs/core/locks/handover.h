@@ -3,8 +3,8 @@
  * The old worker's session ends with its process, and the new worker's is not known yet. So the old
  * worker *parks* its locks: it rewrites its entries in each lock record under a random placeholder
  * session. No member has that session, so the nodes retire it only after another mount has asked
- * about it for 60 probe intervals (PROTOCOL 8). The next worker takes the placeholder's entries for
- * its own, and rewrites them under its session. */
+ * about it for 60 probe intervals (protocol/sessions.md#retirement-on-request). The next worker
+ * takes the placeholder's entries for its own, and rewrites them under its session. */
 #ifndef TOYSTORE_FS_LOCKS_HANDOVER_H
 #define TOYSTORE_FS_LOCKS_HANDOVER_H
 

@@ -22,16 +22,18 @@
 /* How this mount's locks appear in the lock records. Only a handover leaves the first mode. */
 enum locks_mode {
     LOCKS_SERVING,
-    LOCKS_LISTED, /* one by one: no delegation is kept, unless it is pinned */
-    LOCKS_PARKED  /* likewise, but under the placeholder session (locks/handover.h) */
+    LOCKS_LISTED, /* each lock is listed in its lock record; only pinned delegations are kept */
+    /* like LOCKS_LISTED, but under a placeholder session, for a handover (locks/handover.h) */
+    LOCKS_PARKED
 };
 
 struct locks {
     enum locks_mode mode;
-    struct toystore_op placeholder; /* of LOCKS_PARKED */
-    struct list files;              /* files that are locked, or were recently */
-    struct map peers;               /* mounts found in lock records, by session (session_state.c) */
-    struct inode *turn;             /* dummy inode of the rename lock (rename/global_lock.c) */
+    /* the session that owns this mount's locks in the mode LOCKS_PARKED */
+    struct toystore_op placeholder;
+    struct list files;  /* files that are locked, or were recently */
+    struct map peers;   /* mounts found in lock records, by session (session_state.c) */
+    struct inode *turn; /* dummy inode of the cluster-wide rename lock (rename/global_lock.c) */
     uint64_t turns;
 };
 

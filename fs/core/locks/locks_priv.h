@@ -8,16 +8,22 @@
 enum {
     LOCK_DELEGATION_MS = 5000, /* a delegation is valid this long after contact with the replicas */
     LOCK_IDLE_MS = 10000,      /* an unused delegation is returned after this time */
-    LOCK_TRY_MS = 2000,        /* a non-blocking request waits this long for a recall */
-    LOCK_SILENT_MS = 100,      /* the same, if the previous recall timed out */
-    LOCK_YIELD_MS = 20,        /* head start for other mounts' waiters after an unlock */
-    LOCK_RETRY_MS = 1000,      /* delay before a failed write of the record is retried */
-    LOCK_POLL_MS = 20,         /* polling interval for a record without a lease */
-    LOCK_RELEASE_MS = 3000,    /* deadline of a get or put of the record that only releases */
-    LOCK_CONFLICTS_MAX = 1000, /* consecutive conflicts before a pass fails */
-    LOCK_BRIEF_TAKES = 8,      /* delegations returned early after meeting another mount */
-    LOCK_DEFERRED_MAX = 64,    /* processes with deferred writeback */
-    LOCK_REVALIDATED_MAX = 256 /* processes remembered as revalidated */
+    /* a non-blocking request waits this long for another mount to return its delegation */
+    LOCK_TRY_MS = 2000,
+    /* replaces LOCK_TRY_MS if the previous recall of a delegation timed out */
+    LOCK_SILENT_MS = 100,
+    LOCK_YIELD_MS = 20,     /* head start for other mounts' waiters after an unlock */
+    LOCK_RETRY_MS = 1000,   /* delay before a failed write of the record is retried */
+    LOCK_POLL_MS = 20,      /* polling interval for a lock record without a lease */
+    LOCK_RELEASE_MS = 3000, /* deadline of a get or put of the record that only releases */
+    /* consecutive conflicting puts of a lock record before the requests fail */
+    LOCK_CONFLICTS_MAX = 1000,
+    /* after contention with another mount, this many delegations are returned early */
+    LOCK_BRIEF_TAKES = 8,
+    /* limit on processes whose writeback of mapped pages is deferred, per file */
+    LOCK_DEFERRED_MAX = 64,
+    /* limit on processes remembered as having revalidated their open files */
+    LOCK_REVALIDATED_MAX = 256
 };
 
 enum lock_op_type {
@@ -27,7 +33,8 @@ enum lock_op_type {
     LOCK_OP_CLOSE /* release the locks taken through a handle */
 };
 
-enum { STILL_WAITS = 1 }; /* a verdict; the others are 0 or a negative errno */
+/* lock_request.verdict of an undecided request; others are 0 or a negative errno */
+enum { STILL_WAITS = 1 };
 
 struct lock_request {
     struct list link; /* in locked->queue */
@@ -35,63 +42,74 @@ struct lock_request {
     struct lock lock;
     struct lock blocker; /* LOCK_OP_TEST: the conflicting lock, if `blocked` */
     bool waits, blocked;
-    bool interrupted;   /* the next pass fails it, unless the current pass grants it */
-    bool only_releases; /* a downgrade without the record; it needs no revalidation */
+    /* true if the request was cancelled: it fails with -EINTR, unless it is being granted */
+    bool interrupted;
+    /* true for a downgrade made while the lock record is unavailable; it needs no revalidation */
+    bool only_releases;
     uint64_t waits_for; /* owner of the conflicting local lock; 0: none */
     uint64_t since_ns;
     int verdict;
-    void (*done)(void *arg, int error, const struct lock *blocker); /* NULL: no reply */
+    /* completion callback; NULL if the request needs no reply */
+    void (*done)(void *arg, int error, const struct lock *blocker);
     void *arg;
 };
 
-/* What an inode remembers of its locks after its `struct file_locks` is freed. */
+/* The lock history that an inode keeps after its `struct file_locks` is freed. */
 struct lock_hints {
-    bool foreseen;       /* the last read of the lock record found the expected version */
-    uint8_t brief_takes; /* contended: so many more delegations are returned at once */
+    bool foreseen; /* true if the last read of the lock record found the expected version */
+    /* number of further delegations to return right after the unlock, because of contention */
+    uint8_t brief_takes;
 };
 
-/* What the lock record grants to this mount, weakest first. */
+/* The rights that the lock record grants to this mount, weakest first. */
 enum lock_ownership {
-    OWNS_NOTHING,    /* the record has no entries of this mount */
-    OWNS_ENTRIES,    /* it lists, or may list, the locks that this mount holds or waits for */
-    OWNS_DELEGATION, /* this mount decides locally, until another mount recalls the delegation */
-    OWNS_PINNED      /* likewise, but other mounts are refused: processes share the file's memory */
+    OWNS_NOTHING, /* the lock record has no entries of this mount */
+    OWNS_ENTRIES, /* the lock record lists, or may list, locks that this mount holds or waits for */
+    /* this mount grants locks locally, until another mount recalls the delegation */
+    OWNS_DELEGATION,
+    /* a delegation that cannot be recalled, because processes share the file's memory */
+    OWNS_PINNED
 };
 
 /* Why this mount's entries must be checked against the record. */
 enum lock_entries_state {
     ENTRIES_CURRENT,
-    ENTRIES_RECALLED, /* another mount has changed the record during the delegation */
-    ENTRIES_STALE     /* they may not match the locks held; a timer retries the write */
+    ENTRIES_RECALLED, /* another mount has changed the lock record during the delegation */
+    ENTRIES_STALE /* the lock record may not match this mount's locks; a timer retries the write */
 };
 
-/* What is known about the entries of other mounts. */
+/* How reliable this mount's copy of the other mounts' lock entries is. */
 enum lock_others_state {
     OTHERS_READ,
-    OTHERS_UNVERIFIED, /* read, but the state of some session is still being queried */
-    OTHERS_GUESSED     /* assumed to be none; the put of this pass checks the guess */
+    /* the entries were read, but whether some session is alive is still being queried */
+    OTHERS_UNVERIFIED,
+    /* other mounts are assumed to have no entries; the conditional put checks that */
+    OTHERS_GUESSED
 };
 
 enum lock_watch_state {
     WATCH_NONE,
-    WATCH_FIRST, /* a watch is in flight; if it returns at once, it has only taken the lease */
-    WATCH_LEASED /* the watch after such a return is in flight */
+    /* the first watch of the lock record is in flight; an immediate return only means that it has
+     * taken the lease */
+    WATCH_FIRST,
+    WATCH_LEASED /* a second watch is in flight, after the first one has taken the lease */
 };
 
 struct file_locks {
     struct list link; /* in fs->locks->files */
     struct fs *fs;
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the locked file's inode */
     struct toystore_op file;
-    uint32_t *directory_count; /* counter that includes this file; see locked_beside() */
-    bool single_mount;         /* only one mount at a time may lock the file */
-    bool unmounting;           /* all locks are being released */
+    /* counter of the locked files in this file's directory; see locked_beside() */
+    uint32_t *directory_count;
+    bool single_mount; /* true if only one mount at a time may lock the file */
+    bool unmounting;   /* true while all locks are being released for an unmount */
 
     /* Local locks and requests. */
     struct lock_table held;
-    struct list queue;     /* requests, oldest first */
+    struct list queue;     /* pending lock requests, oldest first */
     unsigned replying;     /* replies in progress, which keep this struct alive */
-    bool recall_timed_out; /* the delegation's holder did not respond in time */
+    bool recall_timed_out; /* true if the mount that has the delegation did not return it in time */
     uint64_t used_ns, yields_until_ns;
     uint64_t timer, timer_ns;
 
@@ -100,33 +118,41 @@ struct file_locks {
     enum lock_entries_state entries_state;
     enum lock_others_state others_state;
     enum lock_watch_state watch;
-    struct toystore_op record_op;   /* its version; none: no record */
-    struct lock_record others;      /* its entries for other live mounts */
-    struct blob *own;               /* its entries for this mount, encoded */
-    struct toystore_op session;     /* the session of those entries */
+    struct toystore_op record_op;   /* version of the lock record; none: there is no record */
+    struct lock_record others;      /* the lock record's entries of other live mounts */
+    struct blob *own;               /* the lock record's entries of this mount, encoded */
+    struct toystore_op session;     /* the session under which this mount's entries are stored */
     struct toystore_op put_session; /* the session of the last put, which may have been applied */
-    bool put_in_doubt;              /* an earlier put may still apply, until a later one succeeds */
-    struct toystore_op placeholder; /* the last one under which its entries were parked */
-    bool is_parked;                 /* they are, or may be, still under that placeholder */
-    uint64_t contact_ns, request_ns; /* start of the last successful request; of the last request */
+    /* true if an earlier put of the lock record may still apply; until a later one succeeds */
+    bool put_in_doubt;
+    /* the placeholder session that last held this mount's entries during a handover */
+    struct toystore_op placeholder;
+    /* true if this mount's entries are, or may be, still under the placeholder session */
+    bool is_parked;
+    /* start times of the last successful request, and of the last request, for the record */
+    uint64_t contact_ns, request_ns;
     uint64_t watched_ns;
 
     /* The delegation. */
-    unsigned delegations;                 /* number of times it was taken */
-    uint32_t deferred[LOCK_DEFERRED_MAX]; /* processes; see locks_defer_writeback() */
+    unsigned delegations; /* number of times that this mount has taken the file's delegation */
+    /* processes whose writeback of mapped pages is deferred (locks_defer_writeback()) */
+    uint32_t deferred[LOCK_DEFERRED_MAX];
     size_t deferred_count;
-    /* Processes whose open files were revalidated since it was taken. */
+    /* Processes whose open files were revalidated since the delegation was taken. */
     uint32_t revalidated[LOCK_REVALIDATED_MAX];
-    size_t revalidated_count; /* may exceed the array, which is then a ring */
+    /* processes added to `revalidated`; if that overflows, it is used as a ring */
+    size_t revalidated_count;
 
     /* The current pass (locks/pass.c), and the state that will follow it. */
     uint8_t state;
-    bool rerun;              /* new work arrived during the pass */
-    bool has_brief_deadline; /* its last get or put had LOCK_RELEASE_MS */
+    bool rerun; /* true if new work arrived during the current pass over the requests */
+    /* true if the last get or put of the lock record had the deadline LOCK_RELEASE_MS */
+    bool has_brief_deadline;
     unsigned conflicts;
     struct lock_table next;
     enum lock_ownership next_ownership;
-    bool next_wants; /* the record is to list `next_wanted` as a lock that this mount waits for */
+    /* true if the lock record is to list `next_wanted` as a lock that this mount waits for */
+    bool next_wants;
     struct lock next_wanted;
 };
 
@@ -184,13 +210,13 @@ void lock_decide(struct file_locks *locked);
 void lock_release(struct file_locks *locked, int error);
 
 /* ---- locks/record.c ---- */
-/* Reads the lock record into locked->others, and calls `done`. */
+/* Reads the lock record, stores other mounts' entries in locked->others, and calls `done`. */
 void lock_read(struct file_locks *locked, void (*done)(struct file_locks *locked, int error));
 /* Writes locked->next to the record, unless the record already matches. May call `done` before
  * returning. -EAGAIN: the record must be read, because another mount changed it first, or because
  * the read was skipped and there is no put to check the guess. */
 void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locked, int error));
-/* Watches the record, and runs a pass when it changes. */
+/* Watches the lock record, and reconsiders the file's queued lock requests when it changes. */
 void lock_watch(struct file_locks *locked);
 
 #endif

@@ -1,5 +1,6 @@
-/* The report "locks" of a mount, which PROTOCOL 23 describes. It has what the lock records
- * lack: the locks under a delegation, the local waiters, and the names of the files. */
+/* The report "locks" of a mount (protocol/methods.md#internal-reports). It has the facts that the
+ * lock records lack: the locks under a delegation, the local waiters, and the names of the
+ * files. */
 #ifndef TOYSTORE_FS_LOCKS_REPORT_H
 #define TOYSTORE_FS_LOCKS_REPORT_H
 

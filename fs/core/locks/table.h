@@ -12,9 +12,10 @@
 struct lock {
     bool flock, exclusive;
     uint64_t owner;
-    uint64_t first, last; /* bytes */
+    uint64_t first, last; /* first and last byte of the locked range */
     uint32_t pid;
-    uint64_t handle; /* the handle through which it was taken; not stored in records */
+    /* id of the file handle through which the lock was taken; not stored in lock records */
+    uint64_t handle;
 };
 
 /* Locks are grouped by owner, in order of arrival, and sorted by first byte within an owner. The
@@ -45,12 +46,12 @@ enum lock_entry_type {
     /* The mount holds the delegation; if exclusive, the delegation is pinned for as long as the
      * file has locks, and other mounts are refused. */
     LOCK_DELEGATED = 1,
-    LOCK_WANTED = 2 /* the mount waits for other mounts */
+    LOCK_WANTED = 2 /* the mount waits for a lock that other mounts hold */
 };
 
 struct lock_entry {
     enum lock_entry_type what;
-    uint8_t session[12]; /* of the mount */
+    uint8_t session[12]; /* session of the mount that holds or wants the lock */
     struct lock lock;    /* the lock that is held or wanted; owner 0: unknown */
 };
 
