@@ -23,7 +23,8 @@ struct own_list {
     size_t number;
     struct list entries;
     size_t count;
-    unsigned unsent, in_flight; /* HAS_ bits */
+    /* HAS_GAINED and HAS_LOST bits: changes of the list not sent yet, and being put */
+    unsigned unsent, in_flight;
 };
 
 /* The lists that a handover has stored under its placeholder session. */
@@ -39,8 +40,8 @@ struct announcer {
     struct heap due;
     struct own_list **lists;
     size_t list_count, list_capacity;
-    size_t first_with_room; /* no earlier list has any */
-    size_t next_shrunk;     /* the lists that have only lost entries take turns */
+    size_t first_with_room; /* index of the first list of open files that may have a free slot */
+    size_t next_shrunk;     /* round-robin position among the lists that have only lost entries */
     struct toystore_op owner;
     struct parked_lists parked;
     bool must_signal;

@@ -13,14 +13,14 @@
 enum { READS_AT_ONCE = 16, RECENT_MS = CENSUS_READ_AFTER_MS + 1000 };
 
 struct census_lists {
-    struct census_list *items; /* sorted by id */
+    struct census_list *items; /* the members' lists of open files, sorted by id */
     size_t count, capacity;
 };
 
 struct open_census {
     struct store_face face;
-    struct list waiting; /* for a later read */
-    struct list served;  /* by the read of this round */
+    struct list waiting; /* callers that wait for a later round */
+    struct list served;  /* callers that the current round will answer */
     bool is_in_round;
     uint64_t timer;
     uint64_t signal_ns; /* when this round has sent its signal */
@@ -28,14 +28,14 @@ struct open_census {
 
     struct list_reader reader;
     uint64_t listing_ns;       /* when this round's listing began */
-    struct census_lists found; /* by this round */
-    size_t next, reading;      /* the first of them that has not been looked at; gets in flight */
+    struct census_lists found; /* the lists of open files that this round has found */
+    size_t next, reading; /* index of the next list in `found` to read; number of gets in flight */
     int error;
 
     struct census_lists last;
-    bool is_complete;    /* `last` is */
-    uint64_t listed_ns;  /* its `listing_ns` */
-    uint64_t covered_ns; /* `ripe_ns` when `last` was listed */
+    bool is_complete;    /* true if the last round has read all lists of open files */
+    uint64_t listed_ns;  /* when the listing that produced `last` began */
+    uint64_t covered_ns; /* value of `ripe_ns` when `last` was listed */
 };
 
 struct list_read {

@@ -1,5 +1,5 @@
-/* signal: the put that tells the collector to look again, and shows that the cluster takes writes
- * (PROTOCOL 28). */
+/* signal: the put that makes the garbage collector list the garbage again, and shows that the
+ * cluster takes writes (protocol/open-files.md#reclaiming). */
 #ifndef TOYSTORE_FS_OPEN_SIGNAL_H
 #define TOYSTORE_FS_OPEN_SIGNAL_H
 
