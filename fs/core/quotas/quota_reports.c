@@ -158,7 +158,7 @@ void quotas_flush(struct fs *fs)
 
 struct gathering {
     struct fs *fs;
-    size_t next; /* the first quota whose reports may not have ended */
+    size_t next; /* index of the first quota whose reports may not have ended */
     waitq_fn *done;
     void *arg;
 };

@@ -1,7 +1,8 @@
-/* quotas: limits on the bytes and files below a directory (PROTOCOL 15). A mount caches the list of
- * all quotas and the usage of those under which it writes, so a write only compares two numbers in
- * memory. Every 2 s it reports its additions and removals to the node that counts the usage.
- * With FS_QUOTAS_REPORT it only reports: its checks and waits behave as if there were no quota.
+/* quotas: limits on the bytes and files below a directory (protocol/quotas.md#enforcement). A mount
+ * caches the list of all quotas and the usage of those under which it writes, so a write only
+ * compares two numbers in memory. Every 2 s it reports its additions and removals to the node that
+ * counts the usage. With FS_QUOTAS_REPORT it only reports: its checks and waits behave as if there
+ * were no quota.
  *
  * Directories are identified by the key prefix of their entries. */
 #ifndef TOYSTORE_FS_QUOTAS_H
@@ -15,7 +16,8 @@ struct inode;
 struct quotas;
 void quotas_new(struct fs *fs);
 void quotas_free(struct fs *fs);
-/* Reports the pending changes now. That has ended when the file system is idle. */
+/* Starts reporting the pending usage changes now. The reports have ended when the file system is
+ * idle. */
 void quotas_flush(struct fs *fs);
 /* Reads the list of quotas again, reports the pending changes, and then calls `done` with 0, also
  * if a report has failed. Calls it before returning if this file system has never read the list. */
@@ -25,7 +27,8 @@ void quotas_gather(struct fs *fs, waitq_fn *done, void *arg);
 bool quotas_is_set(struct fs *fs, struct slice directory);
 /* Returns -EDQUOT if a quota on or above the directory is exhausted; otherwise 0. */
 int quotas_check(struct fs *fs, struct slice directory);
-/* Like quotas_check(), for a move into `to`. Ignores the quotas that also cover `from`. */
+/* Returns -EDQUOT if a move into `to` meets an exhausted quota that does not also cover `from`;
+ * otherwise 0. */
 int quotas_check_move(struct fs *fs, struct slice from, struct slice to);
 /* Prepares a quota check of `directory`. If the cached quotas or usage are missing or too old,
  * starts reading them, returns true, and calls `go` when the read has ended, successfully or not.
@@ -38,7 +41,7 @@ bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, 
  * `go` when it ends; otherwise returns false. Writes do not wait for a reread; they use the old
  * list. */
 bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg);
-/* Returns the error of the last read of that list, or 0. */
+/* Returns the error of the last read of the list of quotas, or 0. */
 int quotas_list_error(const struct fs *fs);
 
 /* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
@@ -49,8 +52,8 @@ void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t byt
 /* Accounts for the name `key` of a file that has `others` further names; `count` is 1 or -1. A file
  * counts once in each quota that covers any of its names. */
 void quotas_count_link(const struct inode *inode, struct slice key, int count, unsigned others);
-/* Like quotas_count(), for a change that may or may not alter the usage, so that a count must
- * decide. Leaves out the quotas that also cover `other`, unless that is NULL. */
+/* Accounts for a change like quotas_count(), if it is unknown whether it alters the usage, so that
+ * a recount must decide. Leaves out the quotas that also cover `other`, unless that is NULL. */
 void quotas_count_unsure(struct fs *fs, struct slice directory, const struct slice *other,
                          int count, uint64_t bytes);
 /* Prepares a change of `range` in a large file, whose effect on the stored size a quota must know
@@ -77,19 +80,20 @@ void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
 /* Lets the checks of this file system disregard `files` files and `bytes` bytes in `directory`,
  * without reporting them as removed. Replaces any earlier discount. */
 void quotas_discount(struct fs *fs, struct slice directory, unsigned files, uint64_t bytes);
-/* Ends the discount, if any. With `freed`, accounts for it as removed: at most one file. */
+/* Ends quotas_discount(), if any. With `freed`, accounts for the discounted usage as removed: at
+ * most one file. */
 void quotas_discount_end(struct fs *fs, bool freed);
 
-/* Holds back all further changes of this file system, which builds a private tree for `directory`.
- * No count would find that tree. Its checks take the changes as made in `directory`. */
+/* Stops reporting this file system's usage changes, while it builds a private tree for `directory`
+ * that no recount would find. Its quota checks treat the changes as made in `directory`. */
 void quotas_hold(struct fs *fs, struct slice directory);
-/* Ends quotas_hold(), if any, and returns the changes, which are accounted for nowhere. */
+/* Ends quotas_hold(), if any, and returns the held usage changes, which no quota has counted. */
 struct quota_report quotas_end_hold(struct fs *fs);
 /* Accounts for a tree whose `size` is from quotas_end_hold(). `count` is 1 or -1. */
 void quotas_count_tree(struct fs *fs, struct slice directory, int count,
                        const struct quota_report *size);
-/* Like quotas_check(), after a change that has been accounted for: a quota may be used up, but not
- * exceeded. */
+/* Returns -EDQUOT if a quota on or above the directory is exceeded, not just used up; otherwise 0.
+ * Call it after a change has been accounted for. */
 int quotas_check_excess(struct fs *fs, struct slice directory);
 
 /* For statfs: gets the limit and free space of the tightest quota on or above the directory.

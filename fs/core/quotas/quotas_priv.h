@@ -4,18 +4,22 @@
 
 #include "fs/core/quotas/quotas.h"
 
-enum { NESTED_MAX = 16 };              /* quotas above one directory that count */
-#define IN_USE_NS (10 * 1000000000ull) /* empty reports stop this long after the last check */
+enum { NESTED_MAX = 16 }; /* limit on the nested quotas that apply to one directory */
+/* A quota's usage is polled with empty reports until this long after its last check. */
+#define IN_USE_NS (10 * 1000000000ull)
 
 struct quota {
     struct toystore_op file; /* the directory's FILEID */
     struct blob *prefix;
     uint64_t limits[QUOTA_KINDS];
-    bool listed; /* while the list is being read */
+    bool listed; /* while the list of quotas is reloaded: true if the new list has this quota */
     bool asking, known;
-    unsigned flush_reports;        /* that may still be sent at once, for quotas_flush() */
-    uint64_t answered_ns, used_ns; /* 0: never */
-    uint64_t counting_ns; /* since when the replies have said that the first count runs; or 0 */
+    /* number of usage reports that quotas_flush() may still send without a delay */
+    unsigned flush_reports;
+    /* when a usage report was last answered, and the quota last used; 0: never */
+    uint64_t answered_ns, used_ns;
+    /* when replies began to say that the first usage count is still running; or 0 */
+    uint64_t counting_ns;
     uint64_t used[QUOTA_KINDS];
     struct quota_report change, told; /* usage changes: not sent yet; sent but unconfirmed */
     struct toystore_op told_id;
@@ -27,21 +31,23 @@ struct quotas {
     size_t count;
     struct map by_prefix;
     bool looking;
-    bool flushes;         /* quotas_flush() waits for the list */
-    uint64_t looked_ns;   /* 0: the list is not known yet */
-    int list_error;       /* of its last read */
-    struct waitq waiting; /* for the list */
-    /* The next list may have new quotas. While the list is outdated, changes are kept for each
-     * directory above them, as prefix -> struct quota_report. Of the others only the time is. */
+    bool flushes;         /* true if quotas_flush() waits for the list of quotas */
+    uint64_t looked_ns;   /* when the list of quotas was last read; 0: never */
+    int list_error;       /* negative errno of the last read of the list of quotas, or 0 */
+    struct waitq waiting; /* callers that wait for the list of quotas to be read */
+    /* Usage changes for quotas that the next list may add: key prefix -> struct quota_report, for
+     * each directory above a change that was made while the list was outdated. For other changes,
+     * `unlisted_us` keeps only the time. */
     struct map unlisted;
     uint64_t unlisted_us;
-    unsigned measuring; /* moved trees for which a rename waits (tree_moves.c) */
+    /* number of moved trees whose measurement a rename waits for (tree_moves.c) */
+    unsigned measuring;
     struct waitq measured;
     uint64_t timer;
-    struct blob *discounted; /* the directory of quotas_discount(), or NULL */
+    struct blob *discounted; /* key prefix of the directory passed to quotas_discount(), or NULL */
     uint64_t discount[QUOTA_KINDS];
-    struct blob *held_for;    /* the directory of quotas_hold(), or NULL */
-    struct quota_report held; /* the changes since then */
+    struct blob *held_for;    /* key prefix of the directory passed to quotas_hold(), or NULL */
+    struct quota_report held; /* usage changes that are unreported since quotas_hold() */
 };
 
 /* The quotas that apply to one directory. */
@@ -62,9 +68,10 @@ bool quotas_include(const struct above *above, const struct quota *quota);
 /* Returns the quota of the directory with this FILEID; NULL if it has none, or no longer has
  * one. */
 struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op *file);
-/* Reads the list in the background, unless a read is in flight. Its end wakes quotas->waiting. */
+/* Reads the list of quotas in the background, unless a read is in flight. Its end wakes
+ * quotas->waiting. */
 void quotas_read_list(struct fs *fs);
-/* Rereads the list in the background if it is outdated. */
+/* Rereads the list of quotas in the background if it is outdated. */
 void quotas_refresh_list(struct fs *fs);
 /* Accounts for a change in the quotas on and above `directory`, known or not. Leaves out those that
  * also cover `other`, unless that is NULL. */
@@ -77,7 +84,7 @@ void quotas_free_list(struct quotas *quotas);
 /* Sends this mount's usage changes to the quota's counter, unless a report is in flight. The reply
  * updates the cached usage and wakes quota->waiting. */
 void quotas_ask_use(struct fs *fs, struct quota *quota);
-/* Has the pending changes reported within 2 s. */
+/* Schedules a report of the pending usage changes within 2 s. */
 void quotas_report_soon(struct fs *fs);
 /* Marks the quota as recently used, which starts or prolongs its periodic usage reports. */
 void quotas_in_use(struct fs *fs, struct quota *quota);

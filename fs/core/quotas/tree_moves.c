@@ -80,8 +80,11 @@ void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
 struct measuring {
     struct fs *fs;
     uint64_t moved_us;
-    uint64_t timer;           /* ends the wait of the rename; 0: that has ended */
-    size_t count, left_count; /* the tree has left the first `left_count`, and entered the others */
+    /* timer that ends the rename's wait for the measurement; 0: the wait has ended */
+    uint64_t timer;
+    /* number of affected quotas; the tree has left the first `left_count`, and entered the
+     * others */
+    size_t count, left_count;
     struct toystore_op quotas[2 * NESTED_MAX];
 };
 
