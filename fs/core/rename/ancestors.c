@@ -14,10 +14,12 @@
 struct walk {
     struct fs *fs;
     const struct toystore_op *below;
-    struct inode *inode;     /* held: the directory being checked */
-    struct toystore_op file; /* the parent being searched for; none: only its prefix is known */
-    struct toystore_op location_op; /* version of that parent's location record */
-    struct slice key;               /* owned: that parent's presumed key */
+    struct inode *inode; /* reference to the directory being checked */
+    /* FILEID of the parent being searched for; none: only its prefix is known */
+    struct toystore_op file;
+    /* version of the location record of the parent being searched for */
+    struct toystore_op location_op;
+    struct slice key; /* presumed key of the parent being searched for; owned */
     unsigned steps;
     void (*done)(void *arg, int error);
     void *arg;

@@ -25,18 +25,21 @@ enum { MOVE_TRIES = 200 };
 
 struct fs_move {
     struct fs *fs;
-    struct slice from, to; /* owned */
+    struct slice from, to; /* keys of the old and the new name; owned */
     uint64_t from_parent, to_parent;
-    uint64_t shown; /* the node that the kernel believes is the target */
+    uint64_t shown; /* node id of the directory that the kernel has at the new name */
     bool no_replace, exchange, whiteout;
-    struct toystore_op file;    /* see struct move_end */
-    struct seen source, target; /* target.kind TOMBSTONE: no entry */
+    /* FILEID that the source must have, for fs_rename_at_trash(); otherwise none */
+    struct toystore_op file;
+    /* the entries read at the two names; the target's kind is TOMBSTONE if there is none */
+    struct seen source, target;
     struct rename_lock *turn;
     uint64_t moved[2];     /* nodes of the renamed directories */
-    struct inode *held[2]; /* see rename_pin() */
+    struct inode *held[2]; /* inodes that rename_pin() has pinned for this rename */
     struct toystore_op session;
-    unsigned tries, listed; /* listed: how many of the two entries have been prepared */
-    int outcome;            /* while the watch of buckets ends; -EAGAIN: the rename restarts */
+    unsigned tries, listed; /* attempts so far; how many of the two entries have been prepared */
+    /* the rename's result, kept while displaced buckets are recorded; -EAGAIN: it restarts */
+    int outcome;
     fs_done_fn *done;
     void *arg;
 };

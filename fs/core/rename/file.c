@@ -34,18 +34,19 @@ struct relink {
     uint8_t state;
     struct fs *fs;
     struct slice from, to;
-    unsigned flags;             /* FS_RENAME_ */
-    struct seen source, target; /* target.kind TOMBSTONE: no entry */
+    unsigned flags; /* FS_RENAME_ flags of the request */
+    /* the entries read at the two names; the target's kind is TOMBSTONE if there is none */
+    struct seen source, target;
     enum source_state prepared;
     struct toystore_op linked; /* version at the new name, once it has been put */
-    struct blob *extra;        /* the `extra` of that version */
+    struct blob *extra;        /* `extra` metadata of the entry at the new name */
     bool durable;              /* the put of the new name is durable */
     bool sync_failed;          /* the sync failed, so the replaced file is not freed */
-    bool target_marked;        /* the replaced file's record marks the name as unsure */
+    bool target_marked;        /* true if the replaced file's record marks the name as in doubt */
     bool shared;               /* another rename put the new name, so this one must not undo it */
     unsigned tries, same_tries;
     int error;
-    struct inode *held; /* see rename_pin() */
+    struct inode *held; /* the inode that rename_pin() has pinned for this rename */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -424,15 +425,15 @@ static void relink_on_link_confirmed(void *arg, int error, const struct links_re
         relink_end(relink, error);
         return;
     }
-    struct firm *firm = firm_new(relink->fs);
-    firm_name(firm, relink->to, relink->linked);
+    struct firm *sync_set = firm_new(relink->fs);
+    firm_name(sync_set, relink->to, relink->linked);
     struct toystore_op bucket;
     if (record)
-        firm_record(firm, &relink->source.file, record->op);
+        firm_record(sync_set, &relink->source.file, record->op);
     if (record &&
         link_buckets_find(blob_slice(record->value), &relink->source.file, relink->to, &bucket))
-        firm_record(firm, &bucket, (struct toystore_op){0});
-    firm_try(firm, relink_on_name_synced, relink);
+        firm_record(sync_set, &bucket, (struct toystore_op){0});
+    firm_try(sync_set, relink_on_name_synced, relink);
 }
 
 static void relink_sync_name(struct relink *relink)

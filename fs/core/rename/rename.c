@@ -18,14 +18,15 @@
 
 struct renaming {
     struct fs *fs;
-    struct slice from, to; /* owned */
+    struct slice from, to; /* keys of the old and the new name; owned */
     uint64_t from_parent, to_parent, shown;
-    struct seen source;      /* a sibling */
-    unsigned flags;          /* FS_RENAME_ */
-    struct toystore_op file; /* see struct move_end */
+    struct seen source; /* the source entry, if it is a sibling (conflicting version) */
+    unsigned flags;     /* FS_RENAME_ flags of the request */
+    /* FILEID that the source must have, for fs_rename_at_trash(); otherwise none */
+    struct toystore_op file;
     unsigned tries;
-    struct inode *held;     /* see rename_pin */
-    struct fs_answer moved; /* while the size of a moved tree is being measured */
+    struct inode *held;     /* the inode that rename_pin() has pinned for this rename */
+    struct fs_answer moved; /* the reply, kept while the size of a moved tree is being measured */
     fs_done_fn *done;
     void *arg;
 };
@@ -64,7 +65,7 @@ static void sibling_taken(void *arg, int error)
     rename_end(renaming, error);
 }
 
-static void sibling_firm(void *arg, int error)
+static void sibling_on_synced(void *arg, int error)
 {
     struct renaming *renaming = arg;
     if (firm_found_no_data(error))
@@ -84,9 +85,9 @@ static void rename_sibling(struct renaming *renaming, const struct seen *seen)
     else if (renaming->flags & FS_RENAME_NOREPLACE)
         rename_end(renaming, -EEXIST);
     else if (renaming->source.kind == TOYSTORE_REFERENCE)
-        firm_file(renaming->fs, &renaming->source, sibling_firm, renaming);
+        firm_file(renaming->fs, &renaming->source, sibling_on_synced, renaming);
     else
-        sibling_firm(renaming, 0);
+        sibling_on_synced(renaming, 0);
 }
 
 /* ---- all else ---- */

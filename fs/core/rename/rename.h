@@ -1,4 +1,5 @@
-/* rename: declarations shared by the files of this module. */
+/* rename: the parts of a rename: files, directories, the cycle check, the cluster-wide lock and the
+ * intent records. */
 #ifndef TOYSTORE_FS_RENAME_RENAME_H
 #define TOYSTORE_FS_RENAME_RENAME_H
 
@@ -17,8 +18,9 @@ void rename_file(struct fs *fs, struct slice from, struct slice to, unsigned fla
 struct move_end {
     uint64_t parent;
     struct slice key;
-    uint64_t shown;          /* the directory node that the kernel has at this name; 0: none */
-    struct toystore_op file; /* of the source of fs_rename_at_trash(); otherwise none */
+    uint64_t shown; /* node id of the directory that the kernel has at this name; 0: none */
+    /* FILEID that the source must have, for fs_rename_at_trash(); otherwise none */
+    struct toystore_op file;
 };
 /* Renames a directory or, with FS_RENAME_EXCHANGE, exchanges two entries of any kind. */
 void fs_move(struct fs *fs, const struct move_end *from, const struct move_end *to, unsigned flags,
@@ -45,17 +47,19 @@ struct toystore_op rename_lock_session(const struct rename_lock *turn);
 /* ---- rename/steps.c ---- */
 struct rename_steps_args {
     struct slice from, to;
-    const struct seen *source, *target; /* as read; target TOMBSTONE: no entry */
-    bool exchange;                      /* swap the entries instead of replacing the target */
-    bool whiteout;                      /* leave a whiteout at the old name */
-    const struct toystore_op *session;  /* the puts are tied to it; NULL: not tied */
-    struct rename_lock *
-        *turn; /* the rename lock; a successful move may take it over and release it */
+    /* the entries read at the two names; the target's kind is TOMBSTONE if there is none */
+    const struct seen *source, *target;
+    bool exchange; /* swap the entries instead of replacing the target */
+    bool whiteout; /* leave a whiteout at the old name */
+    /* the puts are rejected once this session has ended; NULL: no such condition */
+    const struct toystore_op *session;
+    /* the caller's cluster-wide rename lock; a successful rename may take it over and release it */
+    struct rename_lock **turn;
 };
-/* Performs the puts of a directory rename or an exchange (PROTOCOL 11). -EAGAIN: one of the names
- * has changed, and nothing was moved. A directory rename that is not an exchange calls `done` at
- * the commit, and finishes in the background. Source and target may come from
- * rename_committed_entry(). */
+/* Performs the puts of a directory rename or an exchange (protocol/directory-rename.md#steps).
+ * -EAGAIN: one of the names has changed, and nothing was moved. A directory rename that is not an
+ * exchange calls `done` at the commit, and finishes in the background. Source and target may come
+ * from rename_committed_entry(). */
 void rename_steps_run(struct fs *fs, const struct rename_steps_args *of,
                       void (*done)(void *arg, int error), void *arg);
 /* Returns the attributes of a whiteout: character device 0/0, which hides lower layers in

@@ -1,4 +1,5 @@
-/* steps: the steps of a directory rename or an exchange, which take several puts (PROTOCOL 11).
+/* steps: the steps of a directory rename or an exchange, which take several puts
+ * (protocol/directory-rename.md#steps).
  *
  *   1. The old name becomes an intent record that identifies this attempt.
  *   2. The new name becomes a claim, which replaces its entry. The records of exchanged files are

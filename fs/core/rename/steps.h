@@ -1,4 +1,5 @@
-/* steps: declarations shared by rename/steps.c and rename/finish.c. */
+/* steps: the state of a directory rename or exchange while its intent records are put and replaced.
+ * rename/steps.c lists the five steps. */
 #ifndef TOYSTORE_FS_RENAME_STEPS_H
 #define TOYSTORE_FS_RENAME_STEPS_H
 
@@ -6,27 +7,33 @@
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/rename/rename.h"
 
-/* One of the two names, from step 3 until its intent record is replaced. */
+/* One of the two names of a committed rename, until its intent record is replaced. */
 struct finishing {
     struct committed_name name;
-    struct rename_steps *of, *next; /* next: the rename that takes the name over */
+    /* the rename that owns this name, and the later one that takes it over */
+    struct rename_steps *of, *next;
 };
 
 struct rename_steps {
     struct fs *fs;
-    struct slice from, to;                  /* owned */
+    struct slice from, to;                  /* keys of the old and the new name; owned */
     struct saved_entry moved, over, behind; /* source entry, target entry, final entry at `from` */
     struct toystore_op move, session, claim;
-    struct match source, target; /* the versions that the next puts replace */
+    /* versions of the old and the new name that the next puts replace */
+    struct match source, target;
     bool tied;
     bool exchange;
     bool knows_home;
-    struct toystore_op home;           /* version of the location record, read before step 3 */
-    struct rename_lock **turn, *taken; /* the caller's rename lock; that lock, once taken over */
+    /* version of the directory's location record, read before the commit */
+    struct toystore_op home;
+    /* the caller's cluster-wide rename lock, and that lock once this rename owns it */
+    struct rename_lock **turn, *taken;
     struct firm_hold hold;
     struct finishing new_name, old_name;
-    unsigned taken_over; /* consecutive takeovers up to this rename */
-    unsigned listed;     /* how many of the two entries have had their link confirmed */
+    /* length of the chain of renames, up to this one, that each took a name over from an unfinished
+     * one */
+    unsigned taken_over;
+    unsigned listed; /* how many of the two exchanged entries have had their link confirmed */
     int error;
     void (*done)(void *arg, int error);
     void *arg;
