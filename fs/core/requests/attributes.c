@@ -9,11 +9,11 @@ enum { PATIENCE_MS = 1000 };
 
 /* A getattr, setattr or readlink in progress. */
 struct attr_op {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the request's inode */
     uint64_t asked_ns;   /* when a getattr arrived */
     enum version_asker asker;
     unsigned set;     /* the FS_SET_ bits of a setattr */
-    bool is_internal; /* the kernel gets no attributes; see attributes_follow() */
+    bool is_internal; /* true if the reply does not go to the kernel; see attributes_follow() */
     fs_done_fn *done;
     void *arg;
 };

@@ -15,8 +15,8 @@ enum { CHANGES_MAX_EACH = 2 };
 
 struct change_op {
     struct fs *fs;
-    struct inode *inode;     /* held */
-    struct content *content; /* a reference */
+    struct inode *inode;     /* reference to the inode being changed */
+    struct content *content; /* reference to the regular file's data and log */
     struct seen seen;
     struct content_access access;
     struct change changes[CHANGES_MAX_EACH];

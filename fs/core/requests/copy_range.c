@@ -28,7 +28,8 @@ struct copy;
 struct copy_piece {
     struct copy *copy;
     enum { PIECE_HOLE, PIECE_BYTES, PIECE_LINKED } kind;
-    struct extent extent; /* its offset is in the source; has a reference if it is linked */
+    /* the piece, at its offset in the source file; holds a reference if its chunk is shared */
+    struct extent extent;
 };
 
 struct copy {
@@ -39,8 +40,8 @@ struct copy {
     struct copy_piece pieces[BATCH_PIECES];
     size_t count, next;
     size_t pending; /* requests in progress, and one more while copy_run() is on the stack */
-    bool at_end;    /* of the source */
-    struct content_access access; /* of the source */
+    bool at_end;    /* true if the copy has reached the end of the source file */
+    struct content_access access; /* state for reading the source file's extents */
     int error;
     fs_done_fn *done;
     void *arg;

@@ -12,8 +12,9 @@
 
 struct process_wait {
     struct fs *fs;
-    void (*begin)(struct process_wait *process, struct fs *fs); /* for each file system */
-    size_t pending;                                             /* file systems */
+    /* starts the work in one file system; called for each */
+    void (*begin)(struct process_wait *process, struct fs *fs);
+    size_t pending; /* number of file systems that have not finished */
     void (*done)(void *arg);
     void *arg;
 };
@@ -21,7 +22,7 @@ struct process_wait {
 struct fs_wait {
     struct process_wait *process;
     struct fs *fs;
-    size_t pending; /* files, and then directories */
+    size_t pending; /* number of files, and then of directories, still being published */
 };
 
 static void process_count_down(struct process_wait *process)

@@ -1,7 +1,7 @@
 /* deferred: publishes the changes that a file system has acknowledged but put off, so that a
- * snapshot has them (PROTOCOL 12, "Deferred changes"). These are files whose close did not wait,
- * the initial attributes of new files, and the times of directories. Reports to the counters of
- * quotas are put off too. */
+ * snapshot has them (protocol/snapshot-sealing.md#deferred-changes). These are files whose close
+ * did not wait, the initial attributes of new files, and the times of directories. Reports to the
+ * counters of quotas are put off too. */
 #ifndef TOYSTORE_FS_REQUESTS_DEFERRED_H
 #define TOYSTORE_FS_REQUESTS_DEFERRED_H
 
@@ -11,7 +11,8 @@ struct fs;
  * so far are published, or have failed. Later changes do not delay it. Calls `done` exactly once,
  * never before returning. */
 void deferred_publish(struct fs *fs, void (*done)(void *arg), void *arg);
-/* Like deferred_publish(), for the reports to the counters of quotas (quotas_gather()). */
+/* Sends the pending quota usage reports of the process's file systems (quotas_gather()), and calls
+ * `done` like deferred_publish(). */
 void deferred_report_usage(struct fs *fs, void (*done)(void *arg), void *arg);
 
 #endif

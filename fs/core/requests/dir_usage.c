@@ -11,7 +11,7 @@
 static const char bytes_name[] = "toystore.bytes", files_name[] = "toystore.files";
 
 struct usage_op {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the directory whose usage is counted */
     bool files;
     fs_done_fn *done;
     void *arg;

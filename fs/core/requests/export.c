@@ -23,7 +23,7 @@ uint32_t fs_generation(struct fs *fs, uint64_t node)
 /* ---- writing handle records ---- */
 
 struct record_op {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode whose NFS handle record is stored */
     unsigned tries;
     void (*done)(void *arg);
     void *arg;
@@ -149,7 +149,7 @@ void export_record_delete(struct inode *inode)
 struct resolve_op {
     struct fs *fs;
     uint64_t node;           /* the required node id; 0: any */
-    struct toystore_op file; /* unset until known */
+    struct toystore_op file; /* FILEID of the file being resolved; zero until known */
     fs_done_fn *done;
     void *arg;
 };

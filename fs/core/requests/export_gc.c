@@ -14,7 +14,7 @@ enum { NEXT_MS = 100, PASS_PAUSE_MS = 60 * 60 * 1000 };
 struct export_gc {
     struct fs *fs;
     uint64_t timer, after, node;
-    struct toystore_op record; /* the version of the record being checked */
+    struct toystore_op record; /* version of the NFS handle record being checked */
     bool ended;
 };
 

@@ -126,7 +126,7 @@ enum { SILENCE_CHECK_MS = 50 }; /* no local event tells that the store has stopp
 struct drain {
     struct fs *fs;
     uint64_t timer;
-    size_t pending; /* contents that are being published */
+    size_t pending; /* number of open files that are being published */
     void (*done)(void *arg);
     void *arg;
 };

@@ -8,7 +8,8 @@
 
 #include "fs/core/listing/listing.h"
 
-/* May run on any thread, so it must neither set a timer nor submit a request. */
+/* Creates a file system. May run on any thread, so it must neither set a timer nor submit a
+ * request. */
 struct fs *fs_new(const struct fs_config *config);
 /* Starts the background work of an export. Call it once, on the store's thread. */
 void fs_start(struct fs *fs);
@@ -23,18 +24,21 @@ void fs_report_unpublished(struct fs *fs);
 /* Reports that a request which bypassed this layer has removed `name` from a chunked file. Deletes
  * the file if that was its last name. */
 void fs_unnamed(struct fs *fs, const struct toystore_op *file, struct slice name);
-bool fs_idle(const struct fs *fs);     /* no store request is in flight or about to be repeated */
-void fs_free(struct fs *fs);           /* requires that nothing is in flight */
-bool fs_has_open(const struct fs *fs); /* a file or directory is open */
-bool fs_has_file_open(struct fs *fs, const struct toystore_op *file); /* by its FILEID */
-bool fs_forgotten(const struct fs *fs); /* the kernel has no inode and no open handle */
-/* Like fs_has_file_open(), but includes the other file systems of the process, such as those of its
- * HTTP and S3 requests. They write under the same session. */
+/* Returns true if no store request is in flight or about to be repeated. */
+bool fs_idle(const struct fs *fs);
+void fs_free(struct fs *fs);           /* Frees the file system. No request may be in flight. */
+bool fs_has_open(const struct fs *fs); /* Returns true if any file or directory is open. */
+/* Returns true if the file with this FILEID is open in this file system. */
+bool fs_has_file_open(struct fs *fs, const struct toystore_op *file);
+/* Returns true if the kernel holds no inode and no open handle of this file system. */
+bool fs_forgotten(const struct fs *fs);
+/* Returns true if the file is open in any file system of the process, including those of its HTTP
+ * and S3 requests. They write under the same session. */
 bool fs_process_has_file_open(struct fs *fs, const struct toystore_op *file);
 
 /* Replies with the cluster's total capacity for files, and its free space. */
 void fs_statfs(struct fs *fs, fs_done_fn *done, void *arg);
-/* Like fs_statfs(), but limited by any quota that applies to `node`. */
+/* Replies with the capacity and free space, limited by any quota that applies to `node`. */
 void fs_statfs_at(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 
 /* ---- nodes ---- */
@@ -52,7 +56,8 @@ void fs_lookup_parent(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg)
  * returning a node to the kernel. Calls `done`, possibly before returning, when other mounts can
  * resolve the node's handle too, or the store has failed. */
 void fs_export_node(struct fs *fs, uint64_t node, void (*done)(void *arg), void *arg);
-uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the id is valid only in this mount */
+/* Returns the node's generation for NFS file handles; 0 if its id is valid only in this mount. */
+uint32_t fs_generation(struct fs *fs, uint64_t node);
 /* Sets the limit of the read cache from `bytes`, the free memory of this machine. The cache may use
  * part of it. */
 void fs_set_free_memory(struct fs *fs, uint64_t bytes);
@@ -62,8 +67,8 @@ uint64_t fs_inode_number(struct fs *fs, uint64_t node);
  * key prefix if an ancestor is unknown. It is empty for the root or an unknown node. */
 struct buf;
 void fs_node_path(struct fs *fs, uint64_t node, struct buf *out);
-/* Returns when a job on the open file `node` whose work grows with the file has last advanced, or 0
- * (chunks_note_progress()). */
+/* Returns the time of the last progress of an upload, sync or page job of the open file `node`, or
+ * 0 (chunks_note_progress()). */
 uint64_t fs_progress_ns(struct fs *fs, uint64_t node);
 /* Replies with the attributes of `node`, revalidated if the cached ones are too old. `handle` is 0
  * if there is none. */
@@ -84,9 +89,9 @@ void fs_setattr(struct fs *fs, uint64_t node, uint64_t handle, const struct stat
 void fs_readlink(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 
 /* ---- files: flags are those of open(2) ---- */
-/* With O_TRUNC: the caller publishes once, and checks then whether the file still has its name. The
- * open therefore gives a small file no record (requests/promote.c), which would change its version.
- */
+/* A flag of fs_open(), with O_TRUNC: the caller publishes the file once, and checks then whether
+ * the file still has its name. The open therefore gives a small file no record
+ * (requests/promote.c), which would change its version. */
 enum { FS_OPEN_WHOLE = 1 << 30 };
 void fs_open(struct fs *fs, uint64_t node, int flags, struct fs_caller caller, fs_done_fn *done,
              void *arg);
@@ -103,12 +108,12 @@ struct fs_position {
     struct fs *fs;
     uint64_t handle, offset;
 };
-/* copy_file_range(2). The file systems may differ if they are on one store. Shares chunks where it
- * can, and keeps holes. The answer's `size` may be less than requested; it is 0 only at the end of
- * the source. */
+/* Copies a range between open files, as copy_file_range(2) does. The file systems may differ if
+ * they are on one store. Shares chunks where it can, and keeps holes. The answer's `size` may be
+ * less than requested; it is 0 only at the end of the source. */
 void fs_copy_range(struct fs_position from, struct fs_position to, uint64_t size,
                    struct fs_caller caller, fs_done_fn *done, void *arg);
-/* Returns false if fs_copy_range() would only copy bytes. */
+/* Returns true if fs_copy_range() may share chunks, and false if it would only copy bytes. */
 bool fs_copy_may_share(struct fs_position from, struct fs_position to, uint64_t size);
 void fs_flush(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
 /* Handles close(2): flushes the handle like fs_flush(), and releases the locks of `owner`. `thread`
@@ -147,7 +152,8 @@ bool fs_lock_cancel(struct fs *fs, const void *arg);
 void fs_write_back_all(struct fs *fs, void (*done)(void *arg), void *arg);
 
 /* ---- extended attributes, for every kind of inode; flags are those of setxattr(2) ---- */
-enum { FS_XATTR_KILLS_SET_GID = 1 << 16 }; /* extra flag: an access ACL clears S_ISGID */
+/* An extra flag of fs_setxattr(): setting an access ACL also clears S_ISGID. */
+enum { FS_XATTR_KILLS_SET_GID = 1 << 16 };
 void fs_setxattr(struct fs *fs, uint64_t node, const char *name, struct slice value, int flags,
                  fs_done_fn *done, void *arg);
 void fs_getxattr(struct fs *fs, uint64_t node, const char *name, fs_done_fn *done, void *arg);
@@ -155,8 +161,9 @@ void fs_listxattr(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 void fs_removexattr(struct fs *fs, uint64_t node, const char *name, fs_done_fn *done, void *arg);
 
 /* ---- names ---- */
+/* Creates a hard link to `node` as `name` in `parent`, and replies with the new entry. */
 void fs_link(struct fs *fs, uint64_t node, uint64_t parent, const char *name, fs_done_fn *done,
-             void *arg); /* replies with an entry */
+             void *arg);
 void fs_mknod(struct fs *fs, uint64_t parent, const char *name, mode_t mode, dev_t device,
               struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_mkdir(struct fs *fs, uint64_t parent, const char *name, mode_t mode,
@@ -164,18 +171,18 @@ void fs_mkdir(struct fs *fs, uint64_t parent, const char *name, mode_t mode,
 void fs_symlink(struct fs *fs, uint64_t parent, const char *name, const char *target,
                 struct fs_caller caller, fs_done_fn *done, void *arg);
 void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
-/* Like fs_unlink(), but -ECANCELED unless the file has this version (that of its file record, if it
- * has one). */
+/* Unlinks `name`, but fails with -ECANCELED unless the file has `version` (that of its file record,
+ * if it has one). */
 void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
                        const struct toystore_op *version, fs_done_fn *done, void *arg);
-/* Like fs_unlink_version(), which can miss a write to a file record just before the name goes. This
- * call cannot, once protocol version 7 is active. It costs one more put, and may change the file's
- * version even if it fails. */
+/* Unlinks `name` if the file has `version`. Unlike fs_unlink_version(), it cannot miss a write to
+ * the file record just before the delete, once protocol version 7 is active. It costs one more put,
+ * and may change the file's version even if it fails. */
 void fs_unlink_unwritten(struct fs *fs, uint64_t parent, const char *name,
                          const struct toystore_op *version, fs_done_fn *done, void *arg);
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
 /* Like fs_rmdir(), but -ECANCELED unless the directory has the extended attribute `mark` when it is
- * removed. `mark` must last until `done`. Only for a face whose requests are all strict. */
+ * removed. `mark` must last until `done`. `fs` must use only strict quorums. */
 void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
                      fs_done_fn *done, void *arg);
 enum { FS_RENAME_NOREPLACE = 1, FS_RENAME_EXCHANGE = 2, FS_RENAME_WHITEOUT = 4 };

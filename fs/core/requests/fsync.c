@@ -16,7 +16,7 @@
 /* The fsync of a file. Pending changes are published with a durable put while the ancestors are
  * synced. All keys that are not known to be durable are synced afterwards. */
 struct syncing {
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file being synced */
     unsigned under_way;
     int error;
     void (*done)(void *arg, int error);
@@ -33,7 +33,7 @@ static void sync_end(void *arg, int error)
 
 /* Adds to the sync the directory with this key prefix and its ancestors, in their cached
  * versions. */
-static void add_directories(struct fs *fs, struct firm *firm, struct slice prefix)
+static void add_directories(struct fs *fs, struct firm *sync_set, struct slice prefix)
 {
     static const char apart[] = NAMES_RESERVED "/";
     while (prefix.size > 0) {
@@ -41,12 +41,12 @@ static void add_directories(struct fs *fs, struct firm *firm, struct slice prefi
         struct slice key = inode ? inode_key(inode) : prefix;
         if (key.size >= sizeof apart && memcmp(key.data, apart, sizeof apart - 1) == 0 && !inode)
             return; /* this mount does not know its key */
-        firm_name(firm, key, inode ? inode->seen.op : (struct toystore_op){0});
+        firm_name(sync_set, key, inode ? inode->seen.op : (struct toystore_op){0});
         prefix = key_parent_of(key);
     }
 }
 
-static void add_name(struct firm *firm, const struct content *content)
+static void add_name(struct firm *sync_set, const struct content *content)
 {
     struct slice key = content->key, base, tag;
     struct toystore_op version = content->base.name_op;
@@ -54,18 +54,18 @@ static void add_name(struct firm *firm, const struct content *content)
         key = base; /* a version of that key */
         version = (struct toystore_op){0};
     }
-    firm_name(firm, key, version);
-    add_directories(content->fs, firm, key_parent_of(key));
+    firm_name(sync_set, key, version);
+    add_directories(content->fs, sync_set, key_parent_of(key));
 }
 
 /* Adds to the sync the link bucket that lists the file's name, if there is one. */
-static void add_bucket(struct firm *firm, const struct content *content)
+static void add_bucket(struct firm *sync_set, const struct content *content)
 {
     const struct published *base = &content->base;
     struct toystore_op bucket;
     for (size_t i = 0; i < base->name_count; i++)
         if (link_buckets_match(blob_slice(base->names[i]), &content->file, content->key, &bucket))
-            firm_record(firm, &bucket, (struct toystore_op){0});
+            firm_record(sync_set, &bucket, (struct toystore_op){0});
 }
 
 /* Ends the fsync. An error is ignored if the file was deleted meanwhile, or is in a snapshot. */
@@ -100,12 +100,12 @@ static void sync_all(struct syncing *syncing)
         return;
     }
     content_note_synced(content);
-    struct firm *firm = firm_new(content->fs);
-    add_name(firm, content);
-    add_bucket(firm, content);
+    struct firm *sync_set = firm_new(content->fs);
+    add_name(sync_set, content);
+    add_bucket(sync_set, content);
     if (base->reference)
-        firm_whole(firm, &content->file, base->record_op, &base->image.extents);
-    firm_sync(firm, all_synced, syncing);
+        firm_whole(sync_set, &content->file, base->record_op, &base->image.extents);
+    firm_sync(sync_set, all_synced, syncing);
 }
 
 static void sync_part_ended(void *arg, int error)
@@ -122,10 +122,10 @@ void content_sync(struct content *content, void (*done)(void *arg, int error), v
     struct syncing *syncing = base_alloc(sizeof *syncing);
     *syncing = (struct syncing){content_ref(content), 1, 0, done, arg};
     if (content_dirty(content)) {
-        struct firm *firm = firm_new(content->fs);
-        add_directories(content->fs, firm, key_parent_of(content->key));
+        struct firm *sync_set = firm_new(content->fs);
+        add_directories(content->fs, sync_set, key_parent_of(content->key));
         syncing->under_way++;
-        firm_sync(firm, sync_part_ended, syncing);
+        firm_sync(sync_set, sync_part_ended, syncing);
     }
     content_publish_with(content, (struct publish_options){.durable = true}, sync_part_ended,
                          syncing);
@@ -134,11 +134,12 @@ void content_sync(struct content *content, void (*done)(void *arg, int error), v
 struct fsync {
     struct fs *fs;
     uint64_t handle;
-    struct blob *directory; /* of one */
+    struct blob *directory; /* key prefix of the directory, for the fsync of a directory */
     uint64_t asked_ns;
-    unsigned under_way; /* for a directory: the sync of its names, the put of its times */
+    /* unfinished parts of a directory's fsync: the sync of its names, the put of its times */
+    unsigned under_way;
     struct toystore_op file;
-    struct blob *key; /* of the file or directory; NULL without -o delegate */
+    struct blob *key; /* key of the file or directory; NULL without -o delegate */
     int error;
     fs_done_fn *done;
     void *arg;
@@ -242,8 +243,8 @@ void fs_fsyncdir(struct fs *fs, uint64_t id, bool with_times, fs_done_fn *done, 
     fsync->under_way = with_times ? 2 : 1;
     if (with_times)
         dir_times_sync(fs, key, directory_synced, fsync);
-    struct firm *firm = firm_new(fs);
-    unsynced_add(fs, key, firm);
-    add_directories(fs, firm, key);
-    firm_sync(firm, directory_synced, fsync);
+    struct firm *sync_set = firm_new(fs);
+    unsynced_add(fs, key, sync_set);
+    add_directories(fs, sync_set, key);
+    firm_sync(sync_set, directory_synced, fsync);
 }

@@ -27,26 +27,30 @@ enum {
 struct stored_list {
     struct garbage_collector *collector;
     struct op_id id;
-    uint64_t found_ns;  /* its garbage is older */
-    uint64_t listing;   /* the last one that has shown it */
-    bool predates_work; /* it was there when this node took over, and has not been read since */
-    uint64_t idle_tick; /* no pass starts before this tick */
+    /* when the collector first found this garbage list; all its garbage is older */
+    uint64_t found_ns;
+    uint64_t listing; /* number of the last listing that included this garbage list */
+    /* true if the list existed when this node took over, and has not been read since */
+    bool predates_work;
+    uint64_t idle_tick; /* no pass over this list starts before this timer tick */
     enum { LIST_UNREAD, LIST_QUEUED, LIST_IN_PASS, LIST_KEPT } state;
-    struct list link; /* in `queue` or `passes` */
+    struct list link; /* in the collector's `queue` or `passes` */
     struct garbage_pass pass;
 };
 
 struct garbage_collector {
     struct store_face face;
-    struct fs *fs; /* without a census, because the collector judges the garbage itself */
+    /* the collector's file system; it has no census, as the collector checks open files itself */
+    struct fs *fs;
     struct collector_node node;
     uint64_t timer, tick;
 
     struct toystore_op signal;
-    uint64_t look_tick; /* of the next listing */
-    size_t requests;    /* in flight, for the signal and the listing */
+    uint64_t look_tick; /* timer tick at which the garbage lists are next listed */
+    size_t requests;    /* number of requests in flight for the signal record and the listing */
     struct list_reader reader;
-    uint64_t listings, complete_listing; /* the last one begun; the last if complete, else 0 */
+    /* number of the last listing begun; the same number if it is complete, else 0 */
+    uint64_t listings, complete_listing;
 
     struct map lists; /* struct op_id, as text -> struct stored_list */
     struct list queue, passes;

@@ -8,7 +8,7 @@
 
 struct pass_item {
     struct garbage_pass *pass;
-    struct garbage_item stored; /* borrows from the pass's value */
+    struct garbage_item stored; /* the decoded item; borrows from pass->value */
     bool is_freed;
 };
 

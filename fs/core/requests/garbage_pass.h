@@ -1,12 +1,12 @@
 /* garbage_pass: frees the garbage of one garbage list that no open file keeps, and then rewrites or
- * deletes the list (PROTOCOL 28). */
+ * deletes the list (protocol/open-files.md#collecting). */
 #ifndef TOYSTORE_FS_REQUESTS_GARBAGE_PASS_H
 #define TOYSTORE_FS_REQUESTS_GARBAGE_PASS_H
 
 #include "fs/core/open/census.h"
 #include "fs/core/store/fs_priv.h"
 
-/* An item that an open file keeps. */
+/* An item of a garbage list that cannot be deleted yet, because an open file needs it. */
 struct kept_garbage {
     struct op_id file;
     struct replaced_versions versions;
@@ -18,10 +18,12 @@ struct garbage_pass {
     struct fs *fs;
     const struct open_census *census;
     struct op_id id;
-    /* After 0, the list has exactly the items in `kept`. Never called from garbage_pass_start(). */
+    /* Completion callback; never called from garbage_pass_start(). After 0, the garbage list has
+     * exactly the items in `kept`. */
     void (*done)(struct garbage_pass *pass, int error);
 
-    struct kept_garbage *kept; /* as of the last read of the list */
+    /* the garbage that open files still need, as of the last read of the list */
+    struct kept_garbage *kept;
     size_t kept_count;
 
     /* During a pass. */
@@ -32,7 +34,8 @@ struct garbage_pass {
     int error;
 };
 
-/* Some earlier read of the census must have covered the list's garbage. */
+/* Starts deleting the unneeded garbage in the list pass->id. An earlier read of the open files must
+ * have covered that garbage (census_covers()). */
 void garbage_pass_start(struct garbage_pass *pass);
 void garbage_pass_free(struct garbage_pass *pass);
 

@@ -120,12 +120,12 @@ void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t
 /* ---- data and holes ---- */
 
 struct seek {
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file */
     uint64_t start, offset;  /* the data from `start` to `offset` has been passed */
     int whence;
     uint64_t block_size;  /* a block with any data counts as data */
     uint64_t written_end; /* the holes from `start` to here have no dirty page in the kernel */
-    bool may_follow;      /* the end of the file has not been checked for remote appends */
+    bool may_follow;      /* true if the end of the file has not been checked for remote appends */
     struct content_access access;
     fs_done_fn *done;
     void *arg;

@@ -40,7 +40,7 @@ struct attempt {
     struct leftover_sweep *sweep;
     enum leftover_kind kind;
     struct toystore_op file;
-    struct slice key; /* owned */
+    struct slice key; /* key of the pending cleanup's name; owned */
     void (*next)(struct leftover_sweep *sweep, struct leftover *leftover,
                  const struct toystore_result *result);
 };

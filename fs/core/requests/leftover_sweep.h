@@ -7,10 +7,11 @@
 #include "fs/core/store/leftovers.h"
 
 struct leftover_sweep {
-    struct leftovers leftovers; /* for the faces of the process */
+    /* the process's pending cleanups, shared through store_face.leftovers */
+    struct leftovers leftovers;
     struct fs *fs;
     uint64_t timer;
-    unsigned reads; /* in flight */
+    unsigned reads; /* number of the sweep's reads in flight */
     /* How long a name must still refer to its file before its removal counts as failed. A sweep
      * that makes only one attempt sets it to 0. */
     unsigned still_named_ms;
@@ -33,7 +34,7 @@ void leftover_sweep_hurry(struct leftover_sweep *sweep, bool is_hurried);
 enum sweep_progress {
     SWEEP_AT_REST,
     SWEEP_WORKS,
-    SWEEP_WAITS_IN_VAIN /* no majority is there, or the store has stopped answering */
+    SWEEP_WAITS_IN_VAIN /* no majority is reachable, or the store has stopped answering */
 };
 /* During shutdown, returns whether background deletions are running, finished, or stalled on an
  * unreachable cluster. Ignores a mount's own file system. */

@@ -17,14 +17,14 @@
 
 struct link_op {
     struct fs *fs;
-    struct inode *inode; /* held */
-    struct slice key;    /* owned */
+    struct inode *inode; /* reference to the inode that gets the new name */
+    struct slice key;    /* key of the new name; owned */
     struct content *content;
     struct toystore_op name_op; /* the version of the new name */
     struct seen seen;
     struct toystore_op promotion; /* the version of the record that has listed the new name */
     unsigned tries;
-    bool settled; /* has already waited for a rename at the new name */
+    bool settled; /* true if the link has already waited for a rename at the new name */
     fs_done_fn *done;
     void *arg;
 };

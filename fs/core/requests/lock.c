@@ -8,12 +8,12 @@
 #include <stdlib.h>
 
 struct lock_op {
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode of the file to lock or unlock */
     enum lock_op_type type;
     struct fs_lock lock;
     bool waits;
     struct fs_answer closed; /* the result of a close, while its locks are being released */
-    uint32_t closer;         /* the thread of a FLUSH */
+    uint32_t closer;         /* id of the thread that sent the FLUSH */
     fs_done_fn *done;
     void *arg;
 };

@@ -18,17 +18,19 @@ enum { RENAME_POLL_MS = 5, RENAME_WAIT_MS = 1000 };
 struct lookup {
     uint8_t state;
     struct fs *fs;
-    struct slice key;    /* owned */
-    struct inode *inode; /* held: the result */
+    struct slice key;    /* key of the name being looked up; owned */
+    struct inode *inode; /* reference to the inode that was found */
     int error;
-    struct inode *parent; /* held */
+    struct inode *parent; /* reference to the parent directory's inode */
     struct seen seen;     /* the entry that was found */
     uint64_t started_ns;
-    uint32_t thread;        /* the calling thread */
-    bool whole;             /* reads the whole file, for a retried open: see open_retry_of() */
-    bool first_name_exists; /* see name_found_before() */
-    bool is_second;         /* the inline file also exists under its other name */
-    unsigned quota_waits;   /* first for the list of quotas, then for their usage */
+    uint32_t thread; /* the calling thread */
+    bool whole;      /* reads the whole file, for a retried open: see open_retry_of() */
+    /* true if the file was not found gone from the name at which this thread has just found it */
+    bool first_name_exists;
+    bool is_second; /* true if the inline file also exists under its other name */
+    /* number of waits so far: first for the list of quotas, then for their usage */
+    unsigned quota_waits;
     fs_done_fn *done;
     void *arg;
 };

@@ -14,12 +14,12 @@
 struct making {
     struct fs *fs;
     uint64_t parent;
-    struct slice key; /* owned */
+    struct slice key; /* key of the new entry; owned */
     struct seen seen;
     int64_t made_ns;
-    bool settled;        /* has already waited for a rename at the name */
-    bool apart;          /* a directory whose entries have a prefix of their own */
-    struct inode *inode; /* held, once it is made */
+    bool settled;        /* true if the request has already waited for a rename at the name */
+    bool apart;          /* true for a directory whose entries get a key prefix of their own */
+    struct inode *inode; /* reference to the new inode, once it is created */
     fs_done_fn *done;
     void *arg;
 };

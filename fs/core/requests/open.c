@@ -21,16 +21,17 @@
 
 struct opening {
     struct fs *fs;
-    struct inode *inode; /* held */
+    struct inode *inode; /* reference to the inode being opened */
     int flags;
     struct fs_caller caller;
     uint64_t asked_ns;
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the file's data and log */
     bool made, closed;       /* closed: created by mknod, without a handle */
     bool is_retry;           /* the kernel has repeated the open after ESTALE */
-    bool last_try;           /* and has looked this inode up for it; see open_retry_of */
-    bool unread;             /* the old data is corrupt, and will be truncated */
-    struct seen newest;      /* of a file with local changes */
+    /* true if the kernel has looked this inode up again after ESTALE; see open_retry_of() */
+    bool last_try;
+    bool unread;        /* the old data is corrupt, and will be truncated */
+    struct seen newest; /* the newest stored version, if the file has local changes */
     fs_done_fn *done;
     void *arg;
 };

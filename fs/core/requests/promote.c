@@ -15,8 +15,8 @@
 #include <stdlib.h>
 
 struct promote_op {
-    struct inode *inode;     /* held */
-    struct content *content; /* a reference */
+    struct inode *inode;     /* reference to the inode being promoted */
+    struct content *content; /* reference to the file's data and log */
     void (*done)(void *arg, int error);
     void *arg;
 };

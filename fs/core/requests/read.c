@@ -10,7 +10,7 @@
 
 struct reading {
     struct fs *fs;
-    struct content *content; /* a reference */
+    struct content *content; /* reference to the open file being read */
     uint64_t offset;
     size_t wanted, size;
     bool is_sequential;

@@ -8,18 +8,23 @@
 
 struct name_removal {
     struct fs *fs;
-    bool seemed_last;    /* the file had no other name when it was read, but its record lists one */
-    struct slice key;    /* owned */
-    struct seen seen;    /* the entry to delete */
-    struct inode *inode; /* held: a file with several names */
-    struct toystore_op only_version; /* none: any */
-    bool seals;                      /* a file record is sealed first; see links_seal() */
-    struct links_version record;     /* unlink: see links_prepare_unlink() */
+    /* true if the file had no other name when it was read, but its record lists one */
+    bool seemed_last;
+    struct slice key; /* key of the directory entry to delete; owned */
+    struct seen seen; /* the entry to delete */
+    /* reference to the file's inode if it has several hard links; otherwise NULL */
+    struct inode *inode;
+    /* delete the name only if the file has this version; none: any version */
+    struct toystore_op only_version;
+    bool seals; /* true to seal the file record against writes before the delete (links_seal()) */
+    struct links_version record; /* unlink: the file record that links_prepare_unlink() has read */
     unsigned tries;
     const char *mark; /* rmdir: the directory must have this extended attribute; NULL: none */
-    fs_rmdir_check_fn *check; /* rmdir: see fs_rmdir_if(); may be NULL */
-    uint64_t shown;           /* rmdir: the kernel takes it for the directory */
-    struct blob *prefix;      /* rmdir: of the directory whose times wait */
+    /* rmdir: predicate that the directory must pass (fs_rmdir_if()); NULL: none */
+    fs_rmdir_check_fn *check;
+    uint64_t shown; /* rmdir: node id of the directory that the kernel has at this name */
+    /* rmdir: key prefix of the directory, whose update of times is postponed */
+    struct blob *prefix;
     fs_done_fn *done;
     void *arg;
 };

@@ -28,8 +28,8 @@ void make_closed_file(struct inode *parent, const char *name, mode_t mode, struc
                       fs_done_fn *done, void *arg);
 
 /* ---- requests/write.c ---- */
-/* Like fs_write(), for a piece of a stored chunk of this file, or for a hole if it has no segment.
- */
+/* Writes to an open file like fs_write(), but the data is `piece`: an extent of a stored chunk of
+ * this file, or a hole if it has no segment. */
 void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct fs_caller caller,
                  fs_done_fn *done, void *arg);
 
@@ -47,7 +47,9 @@ void export_find_directory(struct fs *fs, struct slice prefix, fs_done_fn *done,
 
 /* ---- requests/export_gc.c ---- */
 void export_gc_start(struct fs *fs);
-void export_gc_stop(struct fs *fs); /* call before draining; a request may still be in flight */
+/* Stops the scan for stale NFS handle records. Call it before fs_drain(); a request may still be in
+ * flight. */
+void export_gc_stop(struct fs *fs);
 
 /* Like fs_flush(), for a close by `thread`, which is 0 if it is unknown. */
 void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done, void *arg);
@@ -58,7 +60,7 @@ void lost_report(struct fs *fs, enum loss_cause cause, struct slice key, const c
 /* Brings an open file up to date, as the GETATTR before a read does. Answers only with an error. */
 void attributes_follow(struct inode *inode, fs_done_fn *done, void *arg);
 
-/* Like fs_read(), for a loaded content instead of a handle. */
+/* Reads a range of a loaded file like fs_read(), but without a handle. */
 void read_content(struct content *content, uint64_t offset, size_t size, fs_done_fn *done,
                   void *arg);
 

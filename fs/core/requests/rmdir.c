@@ -47,7 +47,7 @@ static void rmdir_on_times_discarded(void *arg, int error)
     (void)arg, (void)error;
 }
 
-static void rmdir_buried(void *arg, const struct toystore_result *result)
+static void rmdir_on_deleted(void *arg, const struct toystore_result *result)
 {
     struct name_removal *removal = arg;
     if (result->status == TOYSTORE_CONFLICT) {
@@ -74,7 +74,7 @@ static void rmdir_on_watch_begun(void *arg, int error)
     if (error < 0)
         name_removal_end(arg, error);
     else
-        name_removal_put_tombstone(arg, rmdir_buried);
+        name_removal_put_tombstone(arg, rmdir_on_deleted);
 }
 
 static void rmdir_closed(void *arg, int error)
@@ -85,7 +85,7 @@ static void rmdir_closed(void *arg, int error)
     else if (error < 0)
         name_removal_end(removal, error == -EAGAIN ? -EBUSY : error);
     else if (rmdir_means_bucket(removal))
-        name_removal_put_tombstone(removal, rmdir_buried);
+        name_removal_put_tombstone(removal, rmdir_on_deleted);
     else
         bucket_watch_begin(removal->fs, &removal->seen, removal->key, slice_str(""),
                            rmdir_on_watch_begun, removal);

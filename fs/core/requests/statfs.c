@@ -31,8 +31,9 @@ void fs_statfs(struct fs *fs, fs_done_fn *done, void *arg)
 
 struct asking_at {
     struct fs *fs;
-    struct inode *inode; /* held */
-    unsigned waited;     /* as a write does */
+    struct inode *inode; /* reference to the inode whose quotas apply */
+    /* number of waits so far: first for the list of quotas, then for their usage */
+    unsigned waited;
     struct fs_answer answer;
     fs_done_fn *done;
     void *arg;

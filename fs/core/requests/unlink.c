@@ -98,9 +98,9 @@ void name_removal_put_tombstone(struct name_removal *removal, toystore_done_fn *
     blob_unref(&extra);
 }
 
-static void bury_look(struct name_removal *removal);
+static void unlink_read_entry(struct name_removal *removal);
 
-static void unlink_buried(void *arg, const struct toystore_result *result)
+static void unlink_on_deleted(void *arg, const struct toystore_result *result)
 {
     struct name_removal *removal = arg;
     struct fs *fs = removal->fs;
@@ -108,7 +108,7 @@ static void unlink_buried(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_CONFLICT && ++removal->tries < CONFLICTS_MAX) {
         links_version_free(&removal->record); /* the name may refer to another file now */
         removal->record = (struct links_version){0};
-        bury_look(removal);
+        unlink_read_entry(removal);
         return;
     }
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
@@ -149,10 +149,10 @@ static void unlink_unsure(void *arg, int error, const struct links_record *recor
     if (error < 0)
         name_removal_end(removal, error);
     else
-        name_removal_put_tombstone(removal, unlink_buried);
+        name_removal_put_tombstone(removal, unlink_on_deleted);
 }
 
-static void bury(struct name_removal *removal)
+static void unlink_delete_entry(struct name_removal *removal)
 {
     if (removal->seen.sibling)
         sibling_resolve(removal->fs, removal->key, &removal->seen.op, SIBLING_REMOVE,
@@ -161,20 +161,20 @@ static void bury(struct name_removal *removal)
         links_prepare_unlink(removal->fs, &removal->seen, removal->key, &removal->record,
                              unlink_unsure, removal);
     else
-        name_removal_put_tombstone(removal, unlink_buried);
+        name_removal_put_tombstone(removal, unlink_on_deleted);
 }
 
-static void bury_on_sealed(void *arg, int error, const struct links_record *record)
+static void unlink_on_sealed(void *arg, int error, const struct links_record *record)
 {
     struct name_removal *removal = arg;
     seen_take_links(&removal->seen, record);
     if (error < 0)
         name_removal_end(removal, error);
     else
-        bury(removal);
+        unlink_delete_entry(removal);
 }
 
-static void bury_seen(void *arg, int error, const struct seen *seen)
+static void unlink_on_entry_read(void *arg, int error, const struct seen *seen)
 {
     struct name_removal *removal = arg;
     if (error == 0 && seen->kind == TOYSTORE_DIRECTORY)
@@ -188,21 +188,21 @@ static void bury_seen(void *arg, int error, const struct seen *seen)
     }
     seen_take(&removal->seen, seen);
     if (removal->seals && seen->kind == TOYSTORE_REFERENCE && !seen->sibling && !seen_lost(seen))
-        links_seal(removal->fs, &removal->seen, bury_on_sealed, removal);
+        links_seal(removal->fs, &removal->seen, unlink_on_sealed, removal);
     else
-        bury(removal);
+        unlink_delete_entry(removal);
 }
 
-static void bury_look(struct name_removal *removal)
+static void unlink_read_entry(struct name_removal *removal)
 {
-    dentry_stat(removal->fs, removal->key, 0, bury_seen, removal);
+    dentry_stat(removal->fs, removal->key, 0, unlink_on_entry_read, removal);
 }
 
 static void unlink_published(void *arg, int error)
 {
     struct name_removal *removal = arg;
     (void)error; /* what could not be published is about to go anyway */
-    bury_look(removal);
+    unlink_read_entry(removal);
 }
 
 void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
@@ -227,9 +227,9 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
     } else if (inode && inode_fresh(inode) && inode->seen.kind != TOYSTORE_DIRECTORY &&
                (inode->seen.value || inode->seen.kind != TOYSTORE_REFERENCE)) {
         seen_take(&removal->seen, &inode->seen);
-        bury(removal);
+        unlink_delete_entry(removal);
     } else {
-        bury_look(removal);
+        unlink_read_entry(removal);
     }
 }
 
@@ -240,7 +240,7 @@ static void unlink_version(struct name_removal *removal, const struct toystore_o
         return;
     removal->only_version = *version;
     removal->seals = seals && fs_allows(removal->fs, PROTOCOL_SEALED_FILES);
-    bury_look(removal);
+    unlink_read_entry(removal);
 }
 
 void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,

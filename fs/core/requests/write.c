@@ -24,19 +24,23 @@ struct writing {
     struct fs *fs;
     uint64_t handle;
     uint64_t offset;
-    struct blob *data; /* while the write waits */
+    struct blob *data; /* copy of the data, while the write waits */
     enum { SOURCE_BYTES, SOURCE_CHUNK, SOURCE_HOLE } source;
-    struct extent piece; /* of SOURCE_CHUNK; has a reference */
+    /* for SOURCE_CHUNK: the extent to write; holds a reference to its segment */
+    struct extent piece;
     size_t size;
     int flags;
     int error;
-    uint32_t thread; /* that made the change; 0: unknown */
+    uint32_t thread; /* id of the writing thread; 0: unknown */
     unsigned set_id_to_clear;
     bool writes_back;
-    uint64_t kernel_offset; /* differs from `offset` if an append misses the end of the file */
-    unsigned waited;        /* for quotas: first for their list, then for their usage */
+    /* the offset in the kernel's request; differs from `offset` if an append misses the end of the
+     * file */
+    uint64_t kernel_offset;
+    /* number of waits so far: first for the list of quotas, then for their usage */
+    unsigned waited;
     struct content_access access;
-    struct waitq next_append; /* waits for this one's result */
+    struct waitq next_append; /* the handle's next append, which waits for the result of this one */
     fs_done_fn *done;
     void *arg;
 };
@@ -464,7 +468,7 @@ struct flushing {
     struct fs *fs;
     uint64_t handle;
     uint32_t thread;
-    int error; /* of the publication */
+    int error; /* negative errno of the file's publication, or 0 */
     fs_done_fn *done;
     void *arg;
 };

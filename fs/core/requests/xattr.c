@@ -76,8 +76,8 @@ void fs_removexattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *do
 /* ---- reading ---- */
 
 struct xattr_get_op {
-    struct inode *inode; /* held */
-    struct blob *name;   /* NULL: all names */
+    struct inode *inode; /* reference to the inode whose attributes are read */
+    struct blob *name;   /* name of the extended attribute to get; NULL: list all names */
     fs_done_fn *done;
     void *arg;
 };
