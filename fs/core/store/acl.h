@@ -12,7 +12,7 @@
 #include "base/blob.h"
 
 #define ACL_ACCESS  "system.posix_acl_access"
-#define ACL_DEFAULT "system.posix_acl_default" /* directories only */
+#define ACL_DEFAULT "system.posix_acl_default" /* inherited ACL; directories only */
 
 /* Returns the ACL_ACCESS in a list of extended attributes (xattr_list.h), or an empty slice. */
 struct slice acl_access_in(struct slice xattrs);
@@ -44,7 +44,7 @@ int acl_set_access(struct slice access_acl, uint32_t *mode);
  * from its owner. */
 uint32_t acl_of_all_searchers(struct slice access_acl, uint32_t mode);
 
-/* Returns a mode that, without the ACL, gives nobody more than `mode` does with it. */
+/* Returns a mode that, without the ACL, gives no user more than `mode` does with it. */
 uint32_t acl_as_mode(struct slice access_acl, uint32_t mode);
 
 /* Limits the permissions in `*wanted` to those of a directory, for a new entry with the same owner

@@ -12,8 +12,8 @@ struct backend_snapshot {
     struct store_face now;
     uint64_t at_us;
 };
-/* Returns a read-only backend that reads the snapshot at past->at_us through past->now, and refuses
- * writes with -EROFS. It keeps the pointer `past`. */
-struct store_face backend_snapshot(struct backend_snapshot *past);
+/* Returns a read-only backend that reads the snapshot at snapshot->at_us through snapshot->now, and
+ * refuses writes with -EROFS. It keeps the pointer `snapshot`. */
+struct store_face backend_snapshot(struct backend_snapshot *snapshot);
 
 #endif

@@ -1,11 +1,11 @@
 /* bucket_settings_format: the settings of an S3 bucket (vfs/bucket_settings.h), and their encoding.
- * Pure. */
+ * It does no I/O. */
 #ifndef TOYSTORE_FS_STORE_BUCKET_SETTINGS_FORMAT_H
 #define TOYSTORE_FS_STORE_BUCKET_SETTINGS_FORMAT_H
 
 #include "base/buf.h"
 
-/* The numbers of both enums are stored. */
+/* The values of these two enums are part of the stored format. */
 enum bucket_versioning {
     BUCKET_UNVERSIONED,
     BUCKET_VERSIONING_ENABLED,
@@ -19,10 +19,12 @@ enum { BUCKET_LIFECYCLE_SIZE_MAX = 512 * 1024 };
 struct bucket_settings {
     enum bucket_versioning versioning;
     bool object_lock;
-    enum retention_mode default_mode;     /* for new versions */
-    uint32_t default_days, default_years; /* exactly one is set if there is a default mode */
-    struct slice lifecycle;               /* the rules as S3's XML document; empty: none */
-    bool lifecycle_paused; /* a restore or mirror brought them, and they do nothing */
+    enum retention_mode default_mode; /* object lock retention mode for new object versions */
+    /* default retention period; exactly one is set if there is a default mode */
+    uint32_t default_days, default_years;
+    struct slice lifecycle; /* the lifecycle rules as S3's XML document; empty: none */
+    /* true if the lifecycle rules came from a restore or mirror, and are inactive */
+    bool lifecycle_paused;
 };
 
 /* Decodes a bucket's settings; an empty value gives the defaults. Returns false if the value is

@@ -6,18 +6,20 @@
 
 /* Stored segments whose data is also in memory. */
 struct segment_cache {
-    struct list segments; /* oldest first */
+    struct list segments; /* the cached segments, oldest first */
     size_t bytes, max;
 };
 
 struct fs_memory {
-    size_t unsent;                /* written bytes that no chunk holds yet */
-    size_t fetching;              /* bytes of the chunks that are being downloaded */
-    struct waitq room_waiters;    /* writes that wait for `unsent` to fall */
-    struct segment_cache passing; /* read or written sequentially; the kernel caches these too */
-    struct segment_cache kept;    /* read randomly; uses the machine's spare memory */
-    struct segment_cache pages;   /* the entries of all page caches (chunks/page_cache.h) */
-    uint64_t holds;               /* of pages, so far */
+    size_t unsent;             /* written bytes that no chunk holds yet */
+    size_t fetching;           /* bytes of the chunks that are being downloaded */
+    struct waitq room_waiters; /* writes that wait for `unsent` to fall */
+    /* cache of chunks read or written sequentially; the kernel caches these too */
+    struct segment_cache passing;
+    /* cache of chunks that are read randomly; uses the machine's spare memory */
+    struct segment_cache kept;
+    struct segment_cache pages; /* the entries of all page caches (chunks/page_cache.h) */
+    uint64_t holds;             /* counter from which each struct page_hold gets its id */
 };
 
 enum { CACHED_MAX = 48 << 20, CACHED_PAGES_MAX = 32 << 20 };

@@ -1,5 +1,6 @@
 /* delegation: the file layer's part in -o delegate. The node holds the delegations and their
- * backlog (PROTOCOL 17), and the file layer only marks its requests and asks about lost races. */
+ * backlog (protocol/delegations.md#guarantees), and the file layer only marks its requests and asks
+ * about lost races. */
 #ifndef TOYSTORE_FS_STORE_DELEGATION_H
 #define TOYSTORE_FS_STORE_DELEGATION_H
 
@@ -13,7 +14,8 @@ static inline bool fs_delegates(const struct fs *fs)
     return fs->config.delegates && !fs->config.past && fs_allows(fs, PROTOCOL_DELEGATIONS);
 }
 
-/* Gets one of the KEY_DELEGATION_ keys, for `file` if that is not NULL. Needs fs_delegates(). */
+/* Queries the node's directory delegations with a get of a KEY_DELEGATION_ key, for `file` if that
+ * is not NULL. fs_delegates() must be true. */
 static inline void delegation_get(struct fs *fs, const char *key, const struct toystore_op *file,
                                   toystore_done_fn *done, void *arg)
 {
@@ -23,7 +25,8 @@ static inline void delegation_get(struct fs *fs, const char *key, const struct t
     fs_submit(fs, &request, done, arg);
 }
 
-/* Gets KEY_DELEGATION_LOST for `file`, which is at `key`. Needs fs_delegates(). */
+/* Queries whether `file`, created at `key` under a delegation, has lost a race
+ * (KEY_DELEGATION_LOST). fs_delegates() must be true. */
 static inline void delegation_get_lost(struct fs *fs, struct toystore_op file, struct slice key,
                                        toystore_done_fn *done, void *arg)
 {

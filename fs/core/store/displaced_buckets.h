@@ -16,24 +16,26 @@
 enum { DISPLACED_BUCKETS_MAX = 1000 };
 
 struct displaced_bucket {
-    struct slice id;     /* its FILEID, as text */
-    struct slice former; /* the name that it has lost first */
-    struct slice name;   /* empty if it was removed, or has left the top level */
+    struct slice id;     /* FILEID of the bucket's directory, as text */
+    struct slice former; /* the bucket's name before its first rename or removal */
+    /* the bucket's current name; empty if it was removed, or has left the top level */
+    struct slice name;
 };
 
 /* Reads the next entry. Returns false at the end, and then sets cursor->bad if it is malformed. */
 bool displaced_buckets_next(struct cursor *cursor, struct displaced_bucket *ret);
 
 enum displacement_kind {
-    DISPLACEMENT_BEGINS,   /* the bucket is about to go from `former` to `name` */
-    DISPLACEMENT_ENDS,     /* it has `name` now, whether or not it has moved */
-    DISPLACEMENT_CONFIRMED /* drops its entry, and those of the buckets that have lost `name` */
+    DISPLACEMENT_BEGINS, /* the bucket is about to be renamed from `former` to `name` */
+    DISPLACEMENT_ENDS,   /* the bucket is now called `name`, whether or not the rename succeeded */
+    /* drops the bucket's entry, and those of the buckets that have lost `name` */
+    DISPLACEMENT_CONFIRMED
 };
 
 struct displacement {
     enum displacement_kind kind;
     struct toystore_op bucket;
-    struct slice former, name; /* are copied */
+    struct slice former, name; /* the bucket's old and new name; both are copied */
 };
 
 /* Durably applies `change` to the record of renamed or removed buckets with object lock. Calls

@@ -20,29 +20,35 @@
 enum {
     INODES_MAX = 1 << 24,
     HANDLES_MAX = 1 << 20,
-    FRESH_MS = 50,                   /* a lookup's result serves the next open */
-    LISTED_MS = 200,                 /* a listing serves its reader's lookups */
-    CREATE_DELAY_MS = 100,           /* a plain create waits so long for its first write */
-    ATTRIBUTES_DELAY_MS = 20,        /* a change of attributes waits so long for a flush */
-    EMPTY_DELAY_MS = 500,            /* a redirection waits so long for a write */
-    PUBLISH_DELAY_MS = 5000,         /* writes wait so long for a flush */
-    REPLACE_DELAY_MS = 30000,        /* the same, where they replace what was not empty */
-    FOLLOW_DELAY_MS = 10000,         /* a reader that is idle so long has finished */
-    TOUCH_DELAY_MS = 500,            /* a directory's times are put once in this time */
-    LOCKED_PAUSE_MS = 20,            /* until it is known whether a lock is still held */
-    DOOMED_MS = 1000,                /* see content_doomed_ms */
-    CONFLICTS_MAX = 1000,            /* replays of one publication */
-    SEND_WINDOW_MIN = 4 << 20,       /* bytes of uploads, beyond which no further one starts */
-    READ_AHEAD_MIN = 2 << 20,        /* how far before a sequential reader a fetch may begin */
-    DIRTY_MAX = 64 << 20,            /* unsent bytes in memory; then writers wait */
-    REDIRECTION_DIRTY_MAX = 8 << 20, /* of one redirection; less would not fill a relay's path */
-    VALUES_MAX = 16 << 20,           /* bytes of values that inodes keep between requests */
-    MOVES_MAX = 16,                  /* forwarding pointers of one name */
-    NAMES_AT_ONCE = 32, /* a listing of so many is remembered (core/lease/dir_cache.h) */
-    MARKS = 1024        /* see directory_mark */
+    FRESH_MS = 50,            /* how long a lookup's result may serve the next open */
+    LISTED_MS = 200,          /* how long a listing may serve its reader's lookups */
+    CREATE_DELAY_MS = 100,    /* a new, empty file is published after this time without a write */
+    ATTRIBUTES_DELAY_MS = 20, /* changed attributes are published after this time without a flush */
+    /* a file that a shell's `>` has emptied is published after this time without a write */
+    EMPTY_DELAY_MS = 500,
+    PUBLISH_DELAY_MS = 5000, /* writes are published after this time without a flush */
+    /* replaces PUBLISH_DELAY_MS for writes that replace non-empty contents */
+    REPLACE_DELAY_MS = 30000,
+    /* a reader that is idle this long counts as finished, so its file may switch versions */
+    FOLLOW_DELAY_MS = 10000,
+    TOUCH_DELAY_MS = 500, /* a directory's times are put at most once in this interval */
+    /* polling interval until it is known whether a file's lock is still held */
+    LOCKED_PAUSE_MS = 20,
+    DOOMED_MS = 1000, /* how long a publication waits for the pending delete of the file record */
+    CONFLICTS_MAX = 1000,      /* limit on the retries of one operation after conflicting puts */
+    SEND_WINDOW_MIN = 4 << 20, /* lower bound of the window of upload bytes in flight */
+    READ_AHEAD_MIN = 2 << 20, /* lower bound of a sequential reader's read-ahead window, in bytes */
+    DIRTY_MAX = 64 << 20,     /* limit on unsent bytes in memory, beyond which writers wait */
+    /* limit on the unsent bytes of one shell redirection; less would not fill a relay's path */
+    REDIRECTION_DIRTY_MAX = 8 << 20,
+    VALUES_MAX = 16 << 20, /* limit on the bytes of values that inodes cache between requests */
+    MOVES_MAX = 16,        /* limit on the forwarding pointers that renames leave at one name */
+    /* a listing with this limit is cached by the node (core/lease/dir_cache.h) */
+    NAMES_AT_ONCE = 32,
+    MARKS = 1024 /* slots in the hashed tables of struct fs, such as that of directory_mark() */
 };
 
-/* A file's size at most: what an extent can say. */
+/* The maximum file size, limited by the encoding of extents. */
 #define FILE_SIZE_MAX (1ull << 62)
 
 /* The file system's bits in toystore_attributes.flags. Bits 9 to 27: rules/content_version.h. */
@@ -57,23 +63,31 @@ enum {
 
 /* A directory entry as it was read at one time. A reference includes its file record. */
 struct seen {
-    uint64_t at_ns; /* when it was asked for; 0: never */
-    bool listed;    /* by a directory: without value and extra, and never fresh */
-    bool brief;     /* without value */
+    uint64_t at_ns; /* when the entry was requested from the store; 0: never */
+    /* true if this came from a listing: it lacks `value` and `extra`, and is never fresh */
+    bool listed;
+    bool brief; /* true if only the attributes were read, without the value */
     enum toystore_kind kind;
-    uint64_t key;                 /* a hash of the name; 0: unknown */
-    struct toystore_op op;        /* a version of that very name */
-    struct toystore_op record_op; /* of the file record; none: not a reference */
-    struct toystore_op file;      /* FILEID */
+    uint64_t key;          /* hash of the directory entry's key; 0: unknown */
+    struct toystore_op op; /* version of the directory entry itself */
+    /* version of the file record; none if the entry refers to no file record */
+    struct toystore_op record_op;
+    struct toystore_op file; /* the file's unique id (FILEID) */
     struct toystore_attributes attributes;
-    unsigned links;     /* names that lead to it, where there are several; else 0 */
-    uint64_t stored;    /* bytes of it that the store holds */
-    struct blob *value; /* content, target, or the encoded file record; may be dropped: NULL */
-    struct blob *extra; /* the name's moves, or extended attributes of what is no regular file */
-    struct blob *equal; /* ops of siblings that say the same (store/siblings.h) */
-    bool conflict;      /* there are siblings that say something else */
-    bool sloppy;        /* no quorum has answered, so the entry may have changed or be gone */
-    bool sibling;       /* asked for by a sibling's name: to be read, removed, moved, not changed */
+    unsigned links;  /* number of hard links if there are several; otherwise 0 */
+    uint64_t stored; /* bytes of the file's data that the store holds */
+    /* inline data, symlink target, or encoded file record; NULL if dropped from the cache */
+    struct blob *value;
+    /* the name's forwarding pointers from renames, or the extended attributes of an entry that is
+     * not a regular file */
+    struct blob *extra;
+    /* op ids of concurrent versions (siblings) that are identical (store/siblings.h) */
+    struct blob *equal;
+    bool conflict; /* true if the entry has concurrent versions (siblings) that differ */
+    bool sloppy;   /* true if no quorum has answered, so the entry may have changed or be gone */
+    /* true if this is a conflicting version, read by its sibling name; it may be read, removed or
+     * renamed, but not changed */
+    bool sibling;
 };
 
 static inline bool kind_is_file(enum toystore_kind kind)
@@ -89,24 +103,27 @@ static inline bool seen_lost(const struct seen *seen)
 }
 
 void seen_free(struct seen *seen);
-void seen_hold(const struct seen *seen); /* takes references to its blobs, for a copy */
-void seen_take(struct seen *to, const struct seen *from); /* `to` is replaced */
-/* Fills in a reference from a version of its file record, which has the file's attributes. */
+/* Takes a reference to each blob of `seen`, for a copy of the struct. */
+void seen_hold(const struct seen *seen);
+/* Replaces `to` with a copy of `from`, which shares its blobs. */
+void seen_take(struct seen *to, const struct seen *from);
+/* Completes the directory entry `seen` from a version of its file record, which has the file's
+ * attributes. */
 void seen_take_record(struct seen *seen, const struct toystore_version *version);
 
 struct inode;
 struct content;
 
-/* The events that a content reports to its inode. */
+/* The events that an open file (struct content) reports to its inode. */
 enum content_event {
-    CONTENT_MADE,      /* its first version was published */
-    CONTENT_PUBLISHED, /* a later version was published */
-    CONTENT_LOADED,    /* a stored version became its base */
+    CONTENT_MADE,      /* the file's first version was published */
+    CONTENT_PUBLISHED, /* a later version of the file was published */
+    CONTENT_LOADED,    /* a version from the store became the open file's base */
     CONTENT_LOST,      /* changes could not be published, and are gone */
-    CONTENT_MOVED,     /* it was found at another name, or has another FILEID */
-    CONTENT_RETIRED,   /* the session that locked it has ended */
-    CONTENT_GONE,      /* no name leads to it any more */
-    CONTENT_CLOSED     /* it is about to be freed */
+    CONTENT_MOVED,     /* the file was found at another name, or has another FILEID */
+    CONTENT_RETIRED,   /* the session that locked the file has ended */
+    CONTENT_GONE,      /* no name leads to the file any more */
+    CONTENT_CLOSED     /* the struct content is about to be freed */
 };
 
 /* The usage that was counted below a directory. */
@@ -121,49 +138,60 @@ struct fs {
     void (*told)(struct inode *inode, struct content *content, enum content_event event);
     void (*parent_check)(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
-    void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
+    /* called after the file record of `file` was deleted */
+    void (*deleted)(struct fs *fs, const struct toystore_op *file);
     void (*lost)(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
     void (*read)(struct content *content, uint64_t offset, size_t size, fs_done_fn *done,
                  void *arg);
     struct inode *root;
-    struct list sibling;         /* in face.leftovers; see leftovers_join() */
-    struct log_limit late_calls; /* see fs_log_late() */
+    struct list sibling; /* link in the process's list of file systems; see leftovers_join() */
+    struct log_limit late_calls; /* rate limit of fs_log_late()'s messages about timed-out calls */
 
     /* Each module has its own state. */
     struct {
-        uint32_t marks[MARKS];  /* see directory_mark */
-        uint32_t beside[MARKS]; /* see locked_beside */
+        uint32_t marks[MARKS]; /* change counters of directories, by hash (directory_mark()) */
+        /* counts of the locked files in directories, by hash (locked_beside()) */
+        uint32_t beside[MARKS];
         struct last_put {
             uint64_t key_hash;
             struct toystore_op op;
-        } last_puts[MARKS]; /* see last_put_take */
+        } last_puts[MARKS]; /* op ids of this mount's last successful puts, by key hash */
         struct list ahead;  /* prefetches in flight (store/prefetch.c) */
         struct waitq idle;  /* woken when background work may have ended (fs_drain) */
-        size_t under_way;   /* requests at the store */
-        size_t pauses;      /* operations in fs_pause() */
-        uint64_t heard_ns;  /* when it has answered one, or got the first of these */
-        uint64_t listed_ns; /* when a listing has last advanced among deleted names */
-        uint64_t now_ns;    /* as fs_now_ns said last */
-        uint64_t majority_asked_ns, majority_ns; /* when one was looked for, and was there */
+        size_t under_way;   /* number of store requests in flight */
+        size_t pauses;      /* number of operations that wait in fs_pause() */
+        /* when the store last replied, or got a request while none was in flight */
+        uint64_t heard_ns;
+        uint64_t listed_ns; /* when a listing last made progress through deleted names */
+        uint64_t now_ns;    /* the last value that fs_now_ns() returned */
+        /* when a live majority of nodes was last checked for, and last found */
+        uint64_t majority_asked_ns, majority_ns;
     } store;
-    struct chunks *chunks;     /* chunks/segments.h */
-    uint64_t moves_again_ns;   /* until then directories cannot be renamed (entries/dir_prefix.c) */
-    struct list decided;       /* entries/rename_committed.h */
-    struct contents *contents; /* content/content.h */
-    struct inodes *inodes;     /* inodes/inode.h */
-    struct list dirs;          /* that are open (listing/readdir.c) */
-    struct locks *locks;       /* locks/locks.h */
-    uint64_t room_ns, room_free; /* when the cluster was asked for its room, and what is left of it
-                                    (requests/holes.c) */
-    struct export_gc *handles_left;      /* requests/export_gc.c; NULL: it does not export */
-    struct quotas *quotas;               /* quotas/quotas.h; NULL: it heeds none */
-    struct classes *classes;             /* classes/classes.h */
-    struct file_prefetch *file_prefetch; /* listing/file_prefetch.c; may be NULL */
-    struct counted counted;              /* the last one (requests/dir_usage.c) */
+    struct chunks *chunks; /* state of chunk transfers and garbage deletion (chunks/segments.h) */
+    /* until this time, no operation waits again for the cluster to support directory renames
+     * (entries/dir_prefix.c) */
+    uint64_t moves_again_ns;
+    /* names of committed renames that still hold intent records (struct committed_name) */
+    struct list decided;
+    struct contents *contents; /* all open regular files (content/content.h) */
+    struct inodes *inodes;     /* the inode table (inodes/inode.h) */
+    struct list dirs;          /* the open directories (struct dir) */
+    struct locks *locks;       /* state of this mount's file locks (locks/locks.h) */
+    /* when fallocate last queried the cluster's free space, and the bytes left of it
+     * (requests/holes.c) */
+    uint64_t room_ns, room_free;
+    /* the scan for stale NFS handle records (requests/export_gc.c); NULL without -o export */
+    struct export_gc *handles_left;
+    /* cached quotas and their usage (quotas/quotas.h); NULL: quotas are ignored */
+    struct quotas *quotas;
+    struct classes *classes; /* cached list of storage classes (classes/classes.h) */
+    /* state for prefetching listed files (listing/file_prefetch.c); may be NULL */
+    struct file_prefetch *file_prefetch;
+    /* cached result of the last directory usage query (requests/dir_usage.c) */
+    struct counted counted;
 };
 
-/* ---- store/submit.c: requests that are answered exactly once, also when they could not be sent
- * ---- */
+/* ---- store/submit.c: requests, each answered exactly once, even if it cannot be sent ---- */
 /* Sends `request` to the store. `done` may be NULL if the result does not matter. */
 void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn *done, void *arg);
 /* Reads the value of `key`. `strict` is as in struct toystore_request. */
@@ -171,18 +199,21 @@ void fs_get(struct fs *fs, struct slice key, int strict, toystore_done_fn *done,
 /* Deletes `key` with an exclusive put, provided that it still has `version`. */
 void fs_delete(struct fs *fs, struct slice key, const struct toystore_op *version,
                toystore_done_fn *done, void *arg);
-bool store_is_silent(struct fs *fs);                /* no replies, or no live majority */
-int error_of(const struct toystore_result *result); /* OK: 0, else a negative errno */
+/* Returns true if the store has stopped replying, or no majority of nodes is alive. */
+bool store_is_silent(struct fs *fs);
+/* Translates the status of a store result to 0 or a negative errno. */
+int error_of(const struct toystore_result *result);
 /* Returns this mount's current session, as an op id with sequence 0. */
 struct toystore_op fs_session(struct fs *fs);
 int64_t fs_wall_ns(struct fs *fs);
-uint64_t fs_now_ns(struct fs *fs); /* monotonic, and never the same twice */
+/* Returns the monotonic time. Never returns the same value twice. */
+uint64_t fs_now_ns(struct fs *fs);
 /* Returns the monotonic time. Unlike fs_now_ns(), it may return the same value twice. */
 uint64_t fs_clock_ns(const struct fs *fs);
 /* Cancels `*timer` unless it is 0, and sets it to 0. */
 void fs_cancel_timer(struct fs *fs, uint64_t *timer);
-/* Continues an operation after `ms`. Use it for a timer that nobody cancels: until it has fired,
- * the file system is not idle, and is therefore not freed. */
+/* Continues an operation after `ms`. Use it for a timer that is never cancelled: until it has
+ * fired, the file system is not idle, and is therefore not freed. */
 void fs_pause(struct fs *fs, unsigned ms, void (*resume)(void *arg), void *arg);
 /* Returns attributes with this mode, the owner of the mount's root, and the current time. */
 struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode);
@@ -192,7 +223,8 @@ void fs_log(struct fs *fs, int level, const char *format, ...)
  * its own requests. */
 void fs_log_late(struct fs *fs, const char *operation, struct slice key, uint64_t waited_ms,
                  const char *cause);
-/* Logs how many such lines were suppressed, when due, or at once if the file system `ends`. */
+/* Logs how many messages fs_log_late() has suppressed, when due, or at once if the file system
+ * `ends`. */
 void fs_log_late_summary(struct fs *fs, bool ends);
 /* Logs a transition of an operation on `key`, if tracing is on (base/state_table.h). */
 void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,
@@ -215,7 +247,7 @@ struct toystore_op last_put_take(struct fs *fs, struct slice key);
  * it is not 0, requests by name are strict, so that a database's journal is as consistent as the
  * database. */
 uint32_t *locked_beside(struct fs *fs, struct slice key);
-void slice_free(struct slice owned); /* what name_join made */
+void slice_free(struct slice owned); /* frees an owned key, such as one from name_join() */
 /* Replaces the owned `*key` with a copy of `with`, which may point into it. */
 void slice_replace(struct slice *key, struct slice with);
 /* Returns true if every member of the cluster supports the feature `what`. */

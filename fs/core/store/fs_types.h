@@ -30,18 +30,22 @@ enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
 /* Reports that acknowledged data of `path` is lost, and that no program may know of it. */
 typedef void fs_lost_fn(void *arg, enum loss_cause cause, struct slice path, const char *reason);
 
-/* When a large file changes its stored form. Simulations lower these, so that small files go
- * through the same steps. 0: the default of the file that reads it. */
+/* Thresholds at which a large file changes its stored form. Simulations lower them, so that small
+ * files go through the same steps. 0 selects the default. */
 struct fs_thresholds {
-    uint32_t patches;        /* more are uploaded as a chunk, which may start a compaction */
-    uint32_t record_extents; /* more need extent pages */
-    uint32_t top_extents;    /* more beside the pages are merged into them */
-    uint32_t hidden_bytes;   /* likewise, of overwritten data that pages keep allocated */
-    uint32_t page_rows;      /* of any page; at least 2 */
+    /* with more small writes in the file record, they are uploaded as a chunk, which may start a
+     * compaction */
+    uint32_t patches;
+    uint32_t record_extents; /* a file with more extents stores them in extent pages */
+    uint32_t top_extents; /* with more extents in the file record, they are merged into the pages */
+    /* with more overwritten bytes that pages keep allocated, extents are merged into the pages */
+    uint32_t hidden_bytes;
+    uint32_t page_rows; /* limit on the entries in one B-tree page; at least 2 */
     uint32_t page_cache_bytes;
-    uint32_t searched_extents; /* more are searched for sparse chunks in windows */
-    uint32_t many_extents;     /* with more, ranges of whole blocks are merged too */
-    uint32_t logged_changes;   /* more unpublished ones start a publication */
+    /* a file with more extents is searched for sparse chunks one window at a time */
+    uint32_t searched_extents;
+    uint32_t many_extents;   /* with more extents, compaction also merges ranges of whole blocks */
+    uint32_t logged_changes; /* with more unpublished changes, a publication starts */
 };
 
 static inline size_t fs_threshold(uint32_t configured, size_t by_default)
@@ -55,7 +59,7 @@ enum fs_quotas {
     FS_QUOTAS_ENFORCE
 };
 
-/* Returns a number for the name of a program. It is never 0. */
+/* Returns a nonzero hash of a program's name. */
 static inline uint64_t fs_program_hash(struct slice name)
 {
     return hash64(name) | 1;
@@ -64,10 +68,11 @@ static inline uint64_t fs_program_hash(struct slice name)
 struct fs_config {
     struct store_face face;
     uint32_t root_uid, root_gid, root_mode; /* defaults for the root directory */
-    unsigned timeout_ms;                    /* of one request; 0: FS_TIMEOUT_MS */
-    bool asks_always;                       /* the node's cache is off */
-    bool show_conflicts;                    /* siblings are listed beside their names */
-    bool hides_acls; /* callers enforce only modes, and so get reduced ones (store/acl.h) */
+    unsigned timeout_ms;                    /* timeout of one store request; 0: FS_TIMEOUT_MS */
+    bool asks_always;    /* true if the node's cache is off, so every read goes to the replicas */
+    bool show_conflicts; /* true to list conflicting versions (siblings) beside their names */
+    /* true if callers enforce only modes, and so get modes reduced by the ACL (store/acl.h) */
+    bool hides_acls;
     /* Returns a report for the control directory, like toystore_report(). NULL: no reports. */
     char *(*report)(void *arg, const char *what);
     /* Invalidates the kernel's cached attributes of a node. NULL: there is no such cache. */
@@ -88,17 +93,22 @@ struct fs_config {
      * never before returning. NULL: there are no mappings. */
     void (*write_back)(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
                        void *done_arg);
-    bool past; /* a read-only view of a snapshot */
+    bool past; /* true if the file system is a read-only view of a snapshot */
     enum fs_quotas quotas;
-    bool locks;          /* support cluster-wide locks; otherwise locks are refused */
-    bool guest;          /* shares its session with file systems that do not know its open files */
-    bool fixes_versions; /* a reader cannot continue with another version of its file */
-    bool exports;        /* NFS export: node ids persist, and resolve the kernel's file handles */
-    bool delegates;      /* the node may hold delegations of new directories (PROTOCOL 17) */
-    bool ends_session;   /* end the session at unmount, so the nodes clean up; see fs_drain() */
+    bool locks; /* support cluster-wide locks; otherwise locks are refused */
+    /* true if it shares its session with file systems that do not know its open files */
+    bool guest;
+    /* true if a reader must keep the version that it opened, and cannot switch to a newer one */
+    bool fixes_versions;
+    bool exports; /* NFS export: node ids persist, and resolve the kernel's file handles */
+    /* true if the node may hold delegations of new directories
+     * (protocol/delegations.md#guarantees) */
+    bool delegates;
+    bool ends_session; /* end the session at unmount, so the nodes clean up; see fs_drain() */
     /* Returns a thread's process, or 0 if the thread has ended. NULL: each thread is a process. */
     uint32_t (*process_of)(uint32_t thread);
-    /* Both or neither; NULL: processes do not inherit open files. The parent is 0 if unknown. */
+    /* Returns a process's parent, or 0 if unknown. Set it together with `process_has_ended`; NULL:
+     * processes do not inherit open files. */
     uint32_t (*process_parent)(uint32_t process);
     bool (*process_has_ended)(uint32_t process);
     /* Returns true if the thread closes its files because it ends. NULL: it never does. */
@@ -110,7 +120,8 @@ struct fs_config {
     /* Returns 1 if the thread's descriptor `fd` refers to the file with these attributes, 0 if it
      * does not, and a negative errno if that is unknown. NULL: it is always unknown. */
     int (*has_descriptor)(void *arg, uint32_t thread, int fd, const struct stat *attr);
-    fs_lost_fn *lost; /* NULL: every caller gets the errors of its own changes */
+    /* reports lost data; NULL if every caller gets the errors of its own changes */
+    fs_lost_fn *lost;
     /* Asks the kernel to drop a dentry, asynchronously. NULL: there is no dentry cache. */
     void (*forget)(void *arg, uint64_t parent, const char *name);
     /* Returns true if there may be a mount point at or below an entry with this name. NULL:
@@ -119,26 +130,26 @@ struct fs_config {
     size_t known_max; /* names that the kernel may cache before eviction; 0: FS_KNOWN_MAX */
     struct fs_thresholds thresholds;
     bool trace; /* log every state transition, at level 3 */
-    void (*log)(void *arg, int level, const char *line); /* NULL: silent */
-    void *arg;                                           /* of the hooks above */
+    void (*log)(void *arg, int level, const char *line); /* writes a log line; NULL: no logging */
+    void *arg; /* first argument of the callbacks in this struct */
 };
 
-/* Who chooses the owner and mode of a new entry; see inodes/parent.c. */
+/* The source of the owner and mode of a new entry; see inodes/parent.c. */
 enum fs_creator {
-    FS_CREATOR_USER,  /* a user has stated them, or set the umask */
-    FS_CREATOR_ROOT,  /* nobody: they are the caller's, unless that would widen access */
-    FS_CREATOR_PARENT /* nobody: they follow the directory */
+    FS_CREATOR_USER,  /* a user has specified the new entry's owner and mode, or set the umask */
+    FS_CREATOR_ROOT,  /* owner and mode default to the caller's, unless that would widen access */
+    FS_CREATOR_PARENT /* owner and mode follow those of the parent directory */
 };
 
 struct fs_caller {
     enum fs_creator creator;
     uint32_t uid, gid;
-    uint32_t pid;   /* 0: unknown */
+    uint32_t pid;   /* id of the calling thread; 0: unknown */
     uint32_t umask; /* applies to a new entry unless there is a default ACL (store/acl.h) */
     /* This write, truncation or chown clears S_ISUID, and also S_ISGID if the file is
      * group-executable or the caller is outside its group. */
     bool kills_set_id;
-    bool writes_back; /* the kernel is writing back pages changed through a mapping */
+    bool writes_back; /* true if the kernel is writing back pages changed through a mapping */
 };
 
 /* Flags for the kernel in the reply to an open. */
@@ -148,30 +159,34 @@ enum fs_lock_type { FS_UNLOCK, FS_LOCK_SHARED, FS_LOCK_EXCLUSIVE };
 
 struct fs_lock {
     enum fs_lock_type type;
-    bool flock;           /* of flock(2), else of fcntl(2) */
-    uint64_t owner;       /* a process, or an open file */
-    uint64_t handle;      /* the handle through which it is requested */
-    uint64_t first, last; /* bytes; last UINT64_MAX: to the end */
-    uint32_t pid;         /* 0: unknown */
+    bool flock;      /* true for a flock(2) lock, false for an fcntl(2) lock */
+    uint64_t owner;  /* id of the lock's owner: a process, or an open file */
+    uint64_t handle; /* id of the file handle through which the lock is requested */
+    /* first and last byte of the range; `last` UINT64_MAX: to the end of the file */
+    uint64_t first, last;
+    uint32_t pid; /* pid of the lock's requester or holder; 0: unknown */
 };
 
 struct fs_answer {
-    int error;           /* 0 or a negative errno; then nothing else is set */
-    uint64_t node;       /* entries: the node, one lookup counted; rename: a directory's */
-    uint64_t exchanged;  /* rename: the node of the exchanged directory */
-    struct stat attr;    /* entries, getattr, setattr */
-    bool unsure;         /* entries: the attributes may be out of date */
-    uint64_t handle;     /* open, create, opendir */
-    unsigned open;       /* FS_OPEN_ bits */
-    const char *text;    /* readlink */
-    size_t size;         /* write; read: all of iov; readdir */
-    uint64_t offset;     /* seek */
+    int error; /* 0 or a negative errno; after an error, no other member is set */
+    /* node id of a returned entry, which counts as one lookup; for a rename, of the moved
+     * directory */
+    uint64_t node;
+    uint64_t exchanged;  /* for RENAME_EXCHANGE: node id of the other directory */
+    struct stat attr;    /* the attributes in the reply to a lookup, create, getattr or setattr */
+    bool unsure;         /* true if the attributes of a returned entry may be out of date */
+    uint64_t handle;     /* id of the new handle from open, create or opendir */
+    unsigned open;       /* FS_OPEN_ flags for the kernel, in the reply to an open */
+    const char *text;    /* the symlink's target, in the reply to readlink */
+    size_t size;         /* size of the result of a write, a read (all of `iov`) or a readdir */
+    uint64_t offset;     /* the file offset that fs_seek() has found */
     struct slice bytes;  /* getxattr: the value; listxattr: NUL-terminated names; borrowed */
     struct fs_lock lock; /* fs_lock_test(): the conflicting lock, or FS_UNLOCK */
-    struct iovec *iov;   /* read: borrowed until the callback returns */
+    struct iovec *iov;   /* the data of a read; borrowed until the callback returns */
     size_t iov_count;
-    uint64_t room_size, room_free; /* statfs: bytes */
-    uint64_t files, files_free;    /* statfs: of a quota; 0: there is none */
+    uint64_t room_size, room_free; /* statfs: capacity and free space in bytes */
+    /* statfs: a quota's limit on files, and the number left; 0: no such quota */
+    uint64_t files, files_free;
 };
 
 typedef void fs_done_fn(void *arg, const struct fs_answer *answer);

@@ -12,7 +12,7 @@ enum { TRIES_MAX = 100 };
 struct access {
     struct record_update update;
     char *key;
-    internal_record_edit_fn *edit; /* NULL: a read */
+    internal_record_edit_fn *edit; /* computes the record's new value; NULL for a plain read */
     internal_record_done_fn *done;
     void *arg;
     struct buf next;

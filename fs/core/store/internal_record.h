@@ -6,8 +6,9 @@
 #include "base/buf.h"
 #include "fs/core/store/store_face.h"
 
-/* `error` is 0 or a negative errno, and then `why` has the cause in words. `value` is the record's
- * value after the call, and is empty if there is no record. Both are borrowed. */
+/* Receives the result of a read or update of an internal record. `error` is 0 or a negative errno,
+ * and then `why` has the cause in words. `value` is the record's value after the call, and is empty
+ * if there is no record. Both are borrowed. */
 typedef void internal_record_done_fn(void *arg, int error, const char *why, struct slice value);
 
 enum { INTERNAL_RECORD_KEEP = 1 };

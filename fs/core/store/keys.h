@@ -1,4 +1,4 @@
-/* keys: paths as keys, and the keys below .toystore/ that files are made of. */
+/* keys: builds and parses the store keys of paths, file records, chunks, pages and NFS handles. */
 #ifndef TOYSTORE_FS_STORE_KEYS_H
 #define TOYSTORE_FS_STORE_KEYS_H
 
@@ -28,7 +28,8 @@ int name_check(struct slice name);
  * NUL-terminated key that the caller frees, or an error of name_check(); also -ENAMETOOLONG if the
  * whole key is too long. */
 int name_join(struct slice parent, struct slice name, struct slice *ret_key);
-struct slice key_parent_of(struct slice key); /* "" for a top-level key */
+/* Returns the part of `key` before its last slash; "" for a top-level key. */
+struct slice key_parent_of(struct slice key);
 struct slice key_last_of(struct slice key);
 
 /* A bucket is an overflow list of a file's names (chunks/link_buckets.h). Its id is the file's id
@@ -44,9 +45,12 @@ static inline bool is_bucket(const struct toystore_op *file)
  * bucket. The keys of chunks are .toystore/chunks/FILEID/SESSION-SEQUENCE, and those of extent
  * pages are alike. */
 void file_record_key(struct file_key *ret, const struct toystore_op *file);
-void file_lock_key(struct file_key *ret, const struct toystore_op *file); /* .toystore/locks/ */
-void dirs_key(struct file_key *ret, const struct toystore_op *file); /* .toystore/dirs/FILEID */
-bool dirs_file(struct slice key, struct toystore_op *ret_file);      /* parses such a key */
+/* Builds the key of a file's lock record: .toystore/locks/FILEID. */
+void file_lock_key(struct file_key *ret, const struct toystore_op *file);
+/* Builds the key of a directory's location record: .toystore/dirs/FILEID. */
+void dirs_key(struct file_key *ret, const struct toystore_op *file);
+/* Parses the FILEID from a key .toystore/dirs/FILEID. Returns false for any other key. */
+bool dirs_file(struct slice key, struct toystore_op *ret_file);
 void chunk_key(struct file_key *ret, const struct toystore_op *file,
                const struct toystore_op *chunk);
 void page_key(struct file_key *ret, const struct toystore_op *file, const struct toystore_op *page);
@@ -62,14 +66,17 @@ uint64_t ino_of_key(struct slice key); /* returns the st_ino of a control file, 
  * the same in each mount. The highest bit distinguishes such a node id from one of a pool, and the
  * next bit from those of mount/notify/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
 uint64_t lasting_node(const struct toystore_op *file);
-uint32_t lasting_generation(const struct toystore_op *file); /* never 0, which is the root's */
+/* Returns the generation in the file's NFS handles. It is never 0, which is the root's. */
+uint32_t lasting_generation(const struct toystore_op *file);
 static inline bool node_lasts(uint64_t node)
 {
     return node >> 63 != 0;
 }
 #define HANDLES_DIR NAMES_RESERVED "/handles"
-void handle_key(struct file_key *ret, uint64_t node);      /* .toystore/handles/NODE */
-bool handle_of_key(struct slice name, uint64_t *ret_node); /* parses the NODE part of such a key */
+/* Builds the key of an NFS handle record: .toystore/handles/NODE. */
+void handle_key(struct file_key *ret, uint64_t node);
+/* Parses `name`, the NODE part of a key .toystore/handles/NODE. */
+bool handle_of_key(struct slice name, uint64_t *ret_node);
 
 static inline bool op_none(const struct toystore_op *op)
 {

@@ -6,8 +6,8 @@
  *
  * So a cleanup is noted *before* the put that makes it necessary, and stays noted until it has
  * succeeded. The notes are shared by all file systems of the process. requests/leftover_sweep.h
- * repeats what has failed, and a process that ends passes its notes to a later one. A note is only
- * a reason to look: the sweep reads the names and the file record again before it deletes.
+ * repeats what has failed, and a process that ends passes its notes to a later one. A note only
+ * prompts a check: the sweep reads the names and the file record again before it deletes.
  *
  * The functions that take a `struct fs` do nothing if its face has no `leftovers`. */
 #ifndef TOYSTORE_FS_STORE_LEFTOVERS_H
@@ -17,9 +17,10 @@
 
 #include "base/buf.h"
 
-enum { LEFTOVERS_MAX = 1 << 20 }; /* notes, and pieces; further ones are left to a repair */
+/* limit on pending cleanups, and on their chunks and pages; further ones are left to a repair */
+enum { LEFTOVERS_MAX = 1 << 20 };
 
-/* These numbers are stored. */
+/* The kinds of pending cleanup. The values are part of the stored format. */
 enum leftover_kind {
     LEFTOVER_NAME,    /* `key` may no longer refer to the file; an empty key stands for any name */
     LEFTOVER_PIECES,  /* chunks and pages that the file record has stopped using */
@@ -35,35 +36,39 @@ struct leftover_piece {
 /* A put of a new file's first name, whose outcome is unknown. If it is applied after the file
  * record was deleted, it replaces the file at `key` with nothing. */
 struct late_put {
-    struct slice key;           /* owned; empty: there is no such put */
-    struct toystore_op over;    /* the version that it would replace */
-    struct toystore_op session; /* of the put */
+    /* key of the directory entry that was put; owned; empty: no put is in doubt */
+    struct slice key;
+    struct toystore_op over;    /* version of the directory entry that the put would replace */
+    struct toystore_op session; /* the session that sent the put */
 };
 
 struct leftover {
     struct list link;
     enum leftover_kind kind;
     struct toystore_op file;
-    struct slice key; /* owned */
+    struct slice key; /* for LEFTOVER_NAME: the name that may no longer refer to the file; owned */
     struct late_put late;
     struct leftover_piece *pieces;
     size_t piece_count, piece_capacity;
 
     /* For the sweep; not stored. */
     uint64_t due_ns;
-    uint64_t named_ns; /* when `key` was first read; 0: never */
+    uint64_t named_ns; /* when the sweep first read the entry at `key`; 0: never */
     unsigned attempts;
 };
 
 struct leftovers {
     struct map by_id;
     struct list queue;
-    struct list file_systems; /* by their `sibling`; see leftovers_join() */
-    size_t piece_count;       /* of all notes */
-    uint64_t dropped;         /* notes and pieces beyond LEFTOVERS_MAX */
-    bool has_forgotten;       /* a note was dropped or given up, at any time */
-    bool is_hurried;          /* the process is about to end: no cleanup pauses or is repeated */
-    void (*on_added)(struct leftovers *leftovers); /* may be NULL */
+    /* the process's file systems, linked by fs->sibling; see leftovers_join() */
+    struct list file_systems;
+    size_t piece_count; /* total chunks and pages in all pending cleanups */
+    /* cleanups, chunks and pages that were not recorded because of LEFTOVERS_MAX */
+    uint64_t dropped;
+    bool has_forgotten; /* true if any pending cleanup was ever dropped or given up */
+    bool is_hurried; /* true if the process is about to end, so no cleanup pauses or is repeated */
+    /* called when a pending cleanup is added; may be NULL */
+    void (*on_added)(struct leftovers *leftovers);
 };
 
 void leftovers_init(struct leftovers *leftovers);

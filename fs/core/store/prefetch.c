@@ -9,7 +9,7 @@ struct prefetch {
     struct list link; /* in fs->store.ahead */
     struct fs *fs;
     struct blob *key;
-    bool is_listing; /* a listing; `key` is the directory's prefix */
+    bool is_listing; /* true for a listing, whose `key` is the directory's prefix */
     bool late;
     uint64_t begun_ns, timer;
     struct waitq waiters;

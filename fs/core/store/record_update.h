@@ -11,7 +11,7 @@ struct record_update {
     struct store_face face;
     const char *key;
     bool is_durable;
-    unsigned deadline_ms; /* of each put; 0: the default */
+    unsigned deadline_ms; /* timeout of each put; 0: the default */
     unsigned tries_max;
     unsigned pause_step_ms; /* each conflict lengthens the next pause by this much */
     /* Reads the record, and then calls record_update_put() or abandons the update. The owner makes
@@ -21,7 +21,7 @@ struct record_update {
     void *arg;
 
     unsigned conflicts;
-    uint64_t timer; /* of the latest pause; 0: there was none */
+    uint64_t timer; /* timer of the latest pause after a conflict; 0: there was none */
 };
 
 /* Puts *value, or deletes the record if `value` is NULL, provided that the record still has

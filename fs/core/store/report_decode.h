@@ -17,7 +17,7 @@ void *report_decode(const struct report_type *type, struct slice text);
 /* Like REPORT_DECODE(), but frees `text`, a C string. Returns NULL if that is NULL. */
 #define REPORT_TAKE(T, text) ((REQUIRED_##T *)report_take(&T##_type, text))
 void *report_take(const struct report_type *type, char *text);
-void report_free(void *report); /* may be NULL */
+void report_free(void *report); /* frees a decoded report; accepts NULL */
 /* Like REPORT_DECODE() for a parsed value, which may be NULL. The result belongs to `arena`. */
 #define REPORT_READ(T, arena, json) ((REQUIRED_##T *)report_read(&T##_type, arena, json))
 void *report_read(const struct report_type *type, struct arena *arena, struct json_t *json);

@@ -1,8 +1,7 @@
-/* snapshot: holds snapshots through a store face (PROTOCOL 12).
- *
- * snapshot_hold() returns 0 and later calls `done` exactly once, or returns a negative errno and
- * never calls it. A read of a snapshot that is not kept fails with TOYSTORE_EXPIRED, which is
- * -ESTALE. */
+/* snapshot: sends snapshot requests, and keeps snapshots from expiring
+ * (protocol/snapshot-expiry.md#holds). snapshot_hold() returns 0 and later calls `done` exactly
+ * once, or returns a negative errno and never calls it. A read of a snapshot that is not kept fails
+ * with TOYSTORE_EXPIRED, which is -ESTALE. */
 #ifndef TOYSTORE_FS_STORE_SNAPSHOT_H
 #define TOYSTORE_FS_STORE_SNAPSHOT_H
 
@@ -14,10 +13,11 @@
 struct toystore_request snapshot_request_of(const struct snapshot_request *message,
                                             struct buf *value);
 
-/* Keeps the snapshot with this "us" from expiring, until a matching snapshot_unhold() or the end of
- * the process or connection. The node renews the hold. It yields to a full disk, to --release and
- * to `history off`. Results: OK; EXPIRED, the snapshot is gone; CONFLICT, too many snapshots are
- * held; others, no quorum. Only OK leaves a hold. Under protocol version 4 a hold has no effect. */
+/* Keeps the snapshot taken at `time_us` from expiring, until a matching snapshot_unhold() or the
+ * end of the process or connection. The node renews the hold. It yields to a full disk, to
+ * --release and to `history off`. Results: OK; EXPIRED, the snapshot is gone; CONFLICT, too many
+ * snapshots are held; others, no quorum. Only OK leaves a hold. Under protocol version 4 a hold has
+ * no effect. */
 int snapshot_hold(const struct store_face *face, uint64_t time_us, toystore_done_fn *done,
                   void *arg);
 void snapshot_unhold(const struct store_face *face, uint64_t time_us);

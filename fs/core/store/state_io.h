@@ -13,9 +13,9 @@
 #include "base/buf.h"
 
 struct state_io {
-    struct buf *out; /* NULL: the state is being read */
-    struct slice in; /* the rest of the current group */
-    bool has_failed; /* the input is malformed; all further fields read as zero */
+    struct buf *out; /* buffer to which the state is written; NULL: the state is being read */
+    struct slice in; /* the unread input of the current group */
+    bool has_failed; /* true if the input is malformed; all further fields read as zero */
 };
 
 static inline bool state_is_read(const struct state_io *io)
@@ -27,7 +27,7 @@ static inline bool state_is_read(const struct state_io *io)
 bool state_require(struct state_io *io, bool holds);
 
 struct state_group {
-    size_t start;      /* in the output */
+    size_t start;      /* offset in the output at which the group begins */
     struct slice rest; /* the input after the group */
 };
 struct state_group state_begin(struct state_io *io);
@@ -36,8 +36,10 @@ void state_end(struct state_io *io, struct state_group group);
 /* These serialize a value of a mount's handover state. When saving, they write their argument and
  * return it; when restoring, they ignore it and return the value read. */
 uint64_t state_number(struct state_io *io, uint64_t value);
-size_t state_count(struct state_io *io, size_t count);             /* of the items that follow */
-struct slice state_bytes(struct state_io *io, struct slice bytes); /* borrowed from the input */
+/* Saves or restores the number of items that follow, like state_number(). */
+size_t state_count(struct state_io *io, size_t count);
+/* Saves or restores a byte string. A restored one is borrowed from the input. */
+struct slice state_bytes(struct state_io *io, struct slice bytes);
 
 /* Serializes or deserializes an integer, a bool or an enum, depending on the direction of `io`. */
 #define STATE_FIELD(io, field)                                                                     \

@@ -1,9 +1,10 @@
-/* store_face: all that the file layer knows of the store under it. The mount fills it with the
- * embedded node's calls, the command line with its connection to a node, a test with a double.
+/* store_face: the backend interface, through which the file layer uses the store. A mount
+ * implements it with the embedded node, the command line with a connection to a node, and a test
+ * with a mock.
  *
- * Everything runs on one thread. `submit` is toystore_submit's contract: 0 and then `done` exactly
- * once, never from inside; or a negative errno and `done` is never called. It copies what it needs
- * before it returns. */
+ * Everything runs on one thread. `submit` has the contract of toystore_submit(): it returns 0 and
+ * later calls `done` exactly once, or returns a negative errno and never calls `done`. It copies
+ * the request before it returns. */
 #ifndef TOYSTORE_FS_STORE_STORE_FACE_H
 #define TOYSTORE_FS_STORE_STORE_FACE_H
 
@@ -16,28 +17,32 @@ struct open_census;
 struct transfer_queues;
 
 struct store_face {
-    void *arg; /* handed to every call */
+    void *arg; /* first argument of every function in this struct */
     int (*submit)(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                   void *done_arg);
-    /* A fresh op of this process's session: the names of files and chunks. */
+    /* Returns a new op id in this process's session, to name a file or chunk. */
     struct toystore_op (*op_new)(void *arg);
-    /* Calls `fire` once after `ms`; the result, never 0, cancels. */
+    /* Calls `fire` once after `ms`. Returns a nonzero timer id for `cancel`. */
     uint64_t (*after)(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg);
     void (*cancel)(void *arg, uint64_t timer);
-    uint64_t (*now_ns)(void *arg);   /* monotonic */
-    int64_t (*wall_ns)(void *arg);   /* since the epoch */
-    unsigned (*protocol)(void *arg); /* that holds for the whole cluster */
-    bool (*majority)(void *arg);     /* toystore_majority; NULL: it is always there */
-    bool (*degraded)(void *arg);     /* node_is_degraded(); NULL: never */
-    bool checks_invariants;          /* for tests: the file layer asserts content_invariant() */
+    uint64_t (*now_ns)(void *arg); /* returns the monotonic time */
+    int64_t (*wall_ns)(void *arg); /* returns the wall-clock time since the epoch */
+    /* returns the protocol version that is active in the cluster */
+    unsigned (*protocol)(void *arg);
+    /* returns true if a majority of nodes is reachable (toystore_majority()); NULL: always true */
+    bool (*majority)(void *arg);
+    /* returns node_is_degraded(); NULL: the cluster never counts as degraded */
+    bool (*degraded)(void *arg);
+    bool checks_invariants; /* for tests: the file layer asserts content_invariant() */
     /* Returns the queues of chunk transfers that the process shares. If it is NULL or returns NULL,
      * each file system has its own. */
     struct transfer_queues *(*transfers)(void *arg);
-    /* Shared by all file systems on this face; NULL: each has its own. */
+    /* The memory budget of all file systems on this backend; NULL: each has its own. */
     struct fs_memory *memory;
     /* The unfinished cleanups of the process; NULL: a cleanup that fails is left to a repair. */
     struct leftovers *leftovers;
-    /* Shared by the process (PROTOCOL 28). Only a member has an announcer. Without a census,
+    /* The process's announcer of its open files, and its reader of those of other processes
+     * (protocol/open-files.md#announcing). Only a member has an announcer. Without a census,
      * garbage is deleted whatever other processes have open. */
     struct announcer *announcer;
     struct open_census *census;

@@ -1,7 +1,6 @@
-/* submit: requests to the store. A request that could not be sent is answered all the same, later,
- * like any other, so that no state machine has two ways to go on.
- *
- * Enters from every request of the file layer; leaves to the store_face. */
+/* submit: sends the file layer's requests to the store (store_face.h). A request that cannot be
+ * sent still gets its callback later, like any other, so that callers have only one completion
+ * path. */
 #include "fs/core/store/delegation.h"
 #include "fs/core/store/leftovers.h"
 #include "fs/core/store/prefetch.h"
@@ -26,8 +25,8 @@ struct submission {
     void *arg;
     struct toystore_request *copy;
     uint64_t until_ns;
-    uint32_t *mark;    /* a put's: directory_mark */
-    uint64_t key_hash; /* a put's */
+    uint32_t *mark;    /* for a put: the change counter of the key's directory (directory_mark()) */
+    uint64_t key_hash; /* for a put: hash of the key */
     int error;
 };
 

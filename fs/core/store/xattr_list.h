@@ -25,7 +25,8 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 /* On a restored or mirrored file: the origin of the file that it copies (vfs/vfs_fingerprint.h).
  * Any change of the contents removes it. */
 #define XATTR_ORIGIN "toystore.origin"
-/* Of an annex that counts as usage: the prefix of its owner. */
+/* On an annex (hidden directory of S3 object versions) that counts as usage: its owner's key
+ * prefix. */
 #define XATTR_ANNEX_OWNER "toystore.owner"
 
 /* These functions also accept invalid lists, and stop at the first malformed attribute. */
