@@ -1,5 +1,6 @@
-/* ask_answer: handles a coordinator's reply to a forwarded put (PROTOCOL 4). The put succeeds, is
- * refused, or is sent to the next replica. Replicas may also report success directly (TOLD).
+/* ask_answer: handles a coordinator's reply to a forwarded put
+ * (protocol/exclusive-put.md#the-coordinator). The put succeeds, is refused, or is sent to the next
+ * replica. Replicas may also report success directly (TOLD).
  *
  * An op is never applied twice. Every reply either proves that its try left the op nowhere, or
  * leaves the op in doubt for good. An op gets a new id only while no try is in doubt. */

@@ -1,6 +1,7 @@
 /* ask_gate: ends the delegation of a directory before a get or a listing returns its record
- * (PROTOCOL 17). The prefix of a new directory's entries is known only from that record, and every
- * entry point reads records through this file. So no caller can enter a delegated directory.
+ * (protocol/delegations.md#steps). The prefix of a new directory's entries is known only from that
+ * record, and every entry point reads records through this file. So no caller can enter a delegated
+ * directory.
  *
  * For each flagged directory in a result, a *visit* reads the record strictly and puts it with
  * RECALLED. The replicas recall the holder's lease for that put, or wait until it has expired. A
@@ -24,20 +25,21 @@ struct gate {
     uint64_t done_handle, deadline_us;
     struct toystore_request request;
     struct blob *key;
-    struct call_result *result; /* a copy, while visits run */
+    struct call_result *result; /* copy of the read's result, kept while delegations are recalled */
     unsigned visits, rounds;
-    bool outdated; /* the request must be repeated */
+    bool outdated; /* true if the result is stale, so that the request must be repeated */
     enum toystore_status failure;
 };
 
 struct visit {
     pool_handle handle;
     struct gate *gate;
-    size_t index; /* of the entry in the gate's listing */
+    size_t index; /* index of the delegated directory in the gate's listing */
     struct arena arena;
     struct slice key;
     struct toystore_op file;
-    struct toystore_version version; /* a chosen one, or the one that is being put */
+    /* The directory's record: a chosen version, or the one being put. */
+    struct toystore_version version;
     unsigned rounds;
 };
 

@@ -1,7 +1,7 @@
-/* ask_put: a put as seen by who asks (PROTOCOL 4): names the op, gives it to the first reachable
- * owner, to the next one when that is silent or fails, and tells "has not happened" from "may yet
- * appear" (ask_answer.c). What reached no majority becomes a sloppy put where that is allowed
- * (PROTOCOL 6).
+/* ask_put: a put as seen by who asks (protocol/exclusive-put.md#the-coordinator): names the op,
+ * gives it to the first reachable owner, to the next one when that is silent or fails, and tells
+ * "has not happened" from "may yet appear" (ask_answer.c). What reached no majority becomes a
+ * sloppy put where that is allowed (protocol/sloppy-quorum.md#sloppy-puts).
  *
  * Enters from: ask.c. Leaves to: FORWARD at an owner (coord_put.c), coord_sloppy.c. */
 #include "core/ask/ask_put.h"
@@ -416,7 +416,7 @@ static struct blob *pack_forward(struct core *core, struct ask_put *put, bool ag
 }
 
 /* None can be asked, for as long as one may take that reaches no majority: others stand in for them
- * where that is allowed (PROTOCOL 6). */
+ * where that is allowed (protocol/sloppy-quorum.md#sloppy-puts). */
 static bool no_owner_left(struct core *core, struct ask_put *put,
                           const struct electorate *electorate)
 {
@@ -635,10 +635,10 @@ static bool first_try(const struct core *core, const struct ask_put *put,
     return session_compare(&put->name.id.session, session) == 0;
 }
 
-/* An op keeps the time and the era with which it was first asked for (PROTOCOL 1): with later ones
- * it could be applied a second time, to a chain that has forgotten it. Where they are not known it
- * is older than every chain, and stays so: to have asked once what became of it makes no first try
- * of the next one. */
+/* An op keeps the time and the era with which it was first asked for
+ * (protocol/terms.md#sessions-and-op-ids): with later ones it could be applied a second time, to a
+ * chain that has forgotten it. Where they are not known it is older than every chain, and stays so:
+ * to have asked once what became of it makes no first try of the next one. */
 static void find_earlier_try(struct core *core, struct ask_put *put)
 {
     const struct retry *tried = retry_find(core->coord, &put->name.id);

@@ -14,7 +14,7 @@ uint64_t failed_calls_begin(struct core *core, const struct toystore_request *re
 /* Ends the tracking of an API call, and logs it if it waited for other members and then failed.
  * Returns the number `call` that was given to failed_calls_begin(). */
 uint64_t failed_calls_end(struct core *core, uint64_t handle, const struct toystore_result *result);
-/* Logs now how many messages about failed API calls the rate limit has suppressed. */
+/* Logs at once how many messages about failed API calls the rate limit has suppressed. */
 void failed_calls_flush(struct core *core);
 
 #endif

@@ -1,7 +1,7 @@
-/* Raw puts and deletes that need the rules of the file layer are handed to it, so that the core has
- * no second copy of them: a name that refers to a file record (large files, hard links, ACLs,
- * extended attributes), and a directory that passes its group, ACL or mode on to new entries. All
- * other raw puts remain one put of one key. */
+/* Passes path-based puts and deletes to the file layer if they need its rules, so that the core has
+ * no second copy of those rules. That concerns a name that refers to a file record (large files,
+ * hard links, ACLs, extended attributes), and a directory that passes its group, ACL or mode on to
+ * new entries. All other path-based puts remain one put of one key. */
 #include "core/ask/raw.h"
 
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
-/* raw_usage: accounts for the changes of raw puts and deletes in the quotas above them (PROTOCOL
- * 15). A request that goes to the file layer is accounted for there.
+/* raw_usage: accounts for the changes of path-based puts and deletes in the quotas above them
+ * (protocol/quotas.md#reports). A request that goes to the file layer is accounted for there.
  *
  * The reply to a put does not say how much it has replaced. Below a quota, a put therefore reads
  * the key first. So does every delete, which also reads the file record, if there is one. These

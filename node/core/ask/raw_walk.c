@@ -1,6 +1,7 @@
 /* raw_walk: resolves a path to a key, one directory at a time, because the entries of a renamed
- * directory are stored under a prefix that its record names (PROTOCOL 11). A put creates each
- * missing directory with an exclusive put, and fails if a component is a file. */
+ * directory are stored under a prefix that its record names
+ * (protocol/directory-rename.md#prefixes). A put creates each missing directory with an exclusive
+ * put, and fails if a component is a file. */
 #include "core/ask/raw.h"
 
 #include <sys/stat.h>
