@@ -14,22 +14,23 @@ enum { CAUSES_TEXT_SIZE = 240, CAUSES_KEY_SIZE = 140 };
 
 struct cause {
     node_id member;
-    uint32_t since_ms; /* with `is_unanswered`: the node's clock at the first such request */
-    uint8_t method;    /* METHOD_NONE: this node's own commit */
-    uint8_t status;    /* of the last reply or lost connection; OK: there was neither */
+    uint32_t since_ms; /* if `is_unanswered`, when the first unanswered request was sent */
+    uint8_t method;    /* RPC method of the request; METHOD_NONE: this node's own commit */
+    uint8_t status;    /* status of the last reply or lost connection; OK: there was neither */
     bool is_unanswered;
 };
 
 struct causes {
     struct cause items[ELECTORATE_MAX];
     unsigned count;
-    node_id reporter;    /* the member that has sent `report`, or this node */
-    struct blob *report; /* the causes of a step that it has run for this operation, or NULL */
-    uint32_t report_ms;  /* how long that step took */
+    node_id reporter; /* member that sent `report`; may be this node */
+    /* Text on why a step that `reporter` ran for this operation failed, or NULL. */
+    struct blob *report;
+    uint32_t report_ms; /* duration of the step that `report` describes */
 };
 
 struct failure {
-    uint64_t at_us; /* 0: nothing has failed */
+    uint64_t at_us; /* time of the failure; 0: nothing has failed yet */
     char key[CAUSES_KEY_SIZE];
     char text[CAUSES_TEXT_SIZE];
 };
@@ -52,8 +53,8 @@ void causes_on_report(const struct core *core, struct causes *causes, node_id me
 /* Copies the reason why a nested operation failed into `causes`. Call it in its callback. */
 void causes_inherit(const struct core *core, struct causes *causes);
 
-/* Writes the causes as text, which is empty if there are none. Adds the replicas of `key` that were
- * not asked because they are unreachable. `key` may be NULL. */
+/* Writes text that names the members at fault and their errors; it is empty if there are none. Adds
+ * the replicas of `key` that were not asked because they are unreachable. `key` may be NULL. */
 void causes_describe(const struct core *core, const struct causes *causes, const struct slice *key,
                      char ret[CAUSES_TEXT_SIZE]);
 /* Writes text for an error message: the storage nodes that do not answer this node now, and why its

@@ -24,7 +24,7 @@ struct chunk_copy {
     struct view view;
     node_id target;
     node_id *sources;
-    size_t source_count, source; /* the one that is being read */
+    size_t source_count, source; /* number of source nodes, and the index of the one being read */
 };
 
 static void copy_release(struct chunk_copy *copy)

@@ -1,5 +1,6 @@
 /* chunk_copy: read repair for an immutable key. Copies it to a replica whose confirmation a Sync
- * needs, so that the Sync does not wait for hints, a catch-up or the filler (PROTOCOL 4). */
+ * needs, so that the Sync does not wait for hints, a catch-up or the filler
+ * (protocol/exclusive-put.md#durable-puts). */
 #ifndef TOYSTORE_CORE_COORD_CHUNK_COPY_H
 #define TOYSTORE_CORE_COORD_CHUNK_COPY_H
 

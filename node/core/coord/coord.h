@@ -1,4 +1,6 @@
-/* coord: quorum operations, as seen by who asks (PROTOCOL 4 to 6 and 8). */
+/* coord: quorum operations, as seen by who asks (protocol/exclusive-put.md#the-coordinator,
+ * protocol/get.md#quorum-get, protocol/sloppy-quorum.md#sloppy-puts,
+ * protocol/chunks.md#immutable-keys). */
 #ifndef TOYSTORE_CORE_COORD_H
 #define TOYSTORE_CORE_COORD_H
 
@@ -23,8 +25,8 @@ void coord_put_handle(struct core *core, const struct rpc_request *request);
 /* REPAIR: settles the key by a round or the leader's turn, replies with the chosen record. */
 void coord_repair_handle(struct core *core, const struct rpc_request *request);
 
-/* Settles a key of this owner by a round: prepare, accept the base unchanged (PROTOCOL 4). done
- * once. */
+/* Settles a key of this owner by a round: prepare, accept the base unchanged
+ * (protocol/exclusive-put.md#a-full-round). done once. */
 typedef void settle_done_fn(struct core *core, uint64_t handle, uint64_t index,
                             enum toystore_status status);
 void coord_settle(struct core *core, struct slice key, settle_done_fn *done, uint64_t handle,

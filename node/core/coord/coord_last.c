@@ -1,8 +1,8 @@
 /* coord_last: the last put of each session to each key that this node was asked for, its own and
- * its clients'. A later put of a session stands for its earlier ones (PROTOCOL 1), also for one
- * that went through a quorum, of which a sloppy put's own side of a split may know nothing: who
- * makes a sloppy put looks here for what it must have read, and for what has overtaken it
- * (coord_sloppy.c).
+ * its clients'. A later put of a session stands for its earlier ones
+ * (protocol/terms.md#sessions-and-op-ids), also for one that went through a quorum, of which a
+ * sloppy put's own side of a split may know nothing: who makes a sloppy put looks here for what it
+ * must have read, and for what has overtaken it (coord_sloppy.c).
  *
  * Enters from: ask_put.c. Bounded: the oldest are forgotten, and of which sessions any was, is
  * remembered. */

@@ -1,8 +1,8 @@
-/* own: the sloppy puts of this node's own askers that no majority is known to have yet (PROTOCOL
- * 6). A later put of a session stands for all its earlier ones, so it must not be made by who has
- * not read them: until the owners have them, this node adds them to its gets, as a hint holder
- * does, and shows them to whoever coordinates its puts. In memory only: a new process is a new
- * session. */
+/* own: the sloppy puts of this node's own askers that no majority is known to have yet
+ * (protocol/sloppy-quorum.md#reading-own-puts). A later put of a session stands for all its earlier
+ * ones, so it must not be made by who has not read them: until the owners have them, this node adds
+ * them to its gets, as a hint holder does, and shows them to whoever coordinates its puts. In
+ * memory only: a new process is a new session. */
 #ifndef TOYSTORE_CORE_COORD_OWN_H
 #define TOYSTORE_CORE_COORD_OWN_H
 

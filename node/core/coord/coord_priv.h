@@ -138,8 +138,8 @@ void last_put_note(struct core *core, struct slice line, uint64_t sequence);
 
 /* ---- coord_sloppy.c ---- */
 
-/* Puts as a sloppy put (PROTOCOL 6) with the same op; done from outside. OK, CONFLICT and other
- * refusals, NOT_APPLIED (nothing was sent) or INDETERMINATE. */
+/* Puts as a sloppy put (protocol/sloppy-quorum.md#sloppy-puts) with the same op; done from outside.
+ * OK, CONFLICT and other refusals, NOT_APPLIED (nothing was sent) or INDETERMINATE. */
 void coord_sloppy(struct core *core, const struct toystore_request *request,
                   const struct retry *retry, unsigned deadline_ms, ask_done_fn *done,
                   uint64_t handle);

@@ -1,4 +1,5 @@
-/* coord_sync_repair: helps a Sync whose replicas lack some of its keys.
+/* coord_sync_repair: repairs the replicas that lack keys of a Sync, the request that makes keys
+ * durable.
  *
  * A replica confirms all of its keys or none, so two replicas that lack different keys would block
  * a Sync in which each key has a quorum. If the gets have not helped, each remaining key therefore

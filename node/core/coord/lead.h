@@ -1,6 +1,6 @@
-/* lead: leading partitions (PROTOCOL 4, lead): one promise for all keys, so that a put needs one
- * round. An owner seeks to lead what it is the first reachable owner of, while one layout is live.
- */
+/* lead: leading partitions (protocol/exclusive-put.md#becoming-the-leader): one promise for all
+ * keys, so that a put needs one round. An owner seeks to lead what it is the first reachable owner
+ * of, while one layout is live. */
 #ifndef TOYSTORE_CORE_LEAD_H
 #define TOYSTORE_CORE_LEAD_H
 
@@ -29,7 +29,8 @@ void lead_open_key(struct core *core, uint32_t partition, struct slice key);
 void lead_on_nack(struct core *core, uint32_t partition, struct slice key,
                   const struct ballot *promised, bool whole_partition);
 /* Was this register accepted by q owners from the present leadership, or shown by all of maj when
- * it was compared (PROTOCOL 3: a leader knows a register to be chosen)? */
+ * it was compared (protocol/replica-operations.md#chosen-and-settled-registers: a leader knows a
+ * register to be chosen)? */
 bool lead_knows_chosen(const struct core *core, uint32_t partition, struct slice key,
                        const struct ballot *ballot);
 

@@ -1,6 +1,6 @@
 /* quorum_call: the common part of all operations that send requests to the replicas of a key
- * (PROTOCOL 3 to 6 and 8). Each operation's own file decides which members get which request, and
- * when the replies suffice. coord_get.c is an example.
+ * (protocol/replica-operations.md#operations). Each operation's own file decides which members get
+ * which request, and when the replies suffice. coord_get.c is an example.
  *
  * An operation makes *attempts*, each under the view that this node has when the attempt begins. An
  * attempt sends a sequence of requests (*questions* in the identifiers). Each request goes to some
@@ -26,48 +26,52 @@ enum {
 
 enum { QUORUM_STATES(QUORUM) };
 
-/* One for each kind of operation. */
+/* The constants and callbacks of one kind of quorum operation, such as a get or a put. */
 struct quorum_kind {
     const struct operation_table *table;
-    unsigned deadline_ms; /* default deadline */
+    unsigned deadline_ms; /* deadline of an operation whose caller sets none */
     void (*late)(struct core *core, struct timer *deadline);
     view_done_fn *view_taken; /* finds the operation and calls quorum_on_view_adopted() */
 };
 
-/* The first member of each operation's struct. */
+/* State common to all quorum operations. It must be the first member of each operation's struct. */
 struct quorum_call {
     struct operation op;
     const struct quorum_kind *kind;
-    struct pool *pool; /* contains this operation */
-    ask_done_fn *done; /* set by quorum_new_for_request(); NULL if no caller waits */
+    struct pool *pool; /* pool from which this operation was allocated */
+    /* Caller's callback, set by quorum_new_for_request(); NULL if no caller waits. */
+    ask_done_fn *done;
     uint64_t done_handle;
     struct blob *key_bytes;
     struct slice key;
     uint32_t partition;
-    unsigned r;          /* the caller's read quorum; 0: the layout's */
-    bool durable;        /* members reply after an fsync, and have until the deadline to do so */
-    bool waits_for_disk; /* members have that long too, since a repeated request would only
-                            lengthen their disk queues */
+    unsigned r;   /* read quorum that the caller asked for; 0: the layout's default */
+    bool durable; /* true if replicas fsync before they reply; they then have until the deadline */
+    /* True if replicas have until the deadline even without an fsync, because a repeated request
+     * would only lengthen their disk queues. */
+    bool waits_for_disk;
     struct timer timer, deadline;
     uint64_t begun_us, deadline_us;
-    uint64_t created_us; /* unlike `begun_us`, which a put renews with each attempt */
+    /* Creation time; unlike `begun_us`, a put's new attempt does not reset it. */
+    uint64_t created_us;
     struct causes causes;
 
     /* the current attempt */
     struct view view;
-    struct tally tally; /* its members and the records that they returned */
+    struct tally tally; /* the attempt's replicas, and the records that they returned */
 
     /* the current request; sets are masks over the tally's members */
-    uint32_t question; /* its number */
+    uint32_t question; /* sequence number of the current request, to detect late replies */
     enum wire_method method;
     struct blob *params;
-    struct blob *delta; /* see quorum_use_delta() */
+    struct blob *delta; /* delta-encoded form of the request, or NULL; see quorum_use_delta() */
     uint32_t delta_members;
     rpc_done_fn *answered;
-    uint32_t asked, good, failed; /* good: answered OK */
-    uint32_t waiting;             /* the number of the request that quorum_wait() was called for */
+    /* Masks of the replicas that were asked, answered OK, and failed. */
+    uint32_t asked, good, failed;
+    uint32_t waiting; /* sequence number of the request that quorum_wait() was last called for */
 
-    struct view newer; /* in state STALE: the view being adopted */
+    struct view newer; /* in state STALE, the newer cluster view that is being adopted */
     node_id newer_from;
 };
 
@@ -85,14 +89,14 @@ void quorum_free(struct core *core, struct quorum_call *call);
 /* Frees the pool and its pending operations at shutdown. */
 void quorum_free_all(struct pool *pool);
 
-/* Begins an attempt under the current view, with an empty tally. */
+/* Begins a new attempt of the operation under the current cluster view, with no replies counted. */
 void quorum_begin(struct core *core, struct quorum_call *call);
 /* Makes `method` with `params` the operation's current request, without sending it yet, and clears
  * the masks of replies. Takes the reference of `params`. */
 void quorum_begin_request(struct quorum_call *call, enum wire_method method, struct blob *params,
                           rpc_done_fn *answered);
-/* Has quorum_send() send the current request to `members` as this Delta (rpc/rpc_delta.h). Takes
- * the reference of `delta`, which may be NULL. */
+/* Makes quorum_send() send `delta` (rpc/rpc_delta.h) to `members` in place of the full request.
+ * Takes the reference of `delta`, which may be NULL. */
 void quorum_use_delta(struct quorum_call *call, struct blob *delta, uint32_t members);
 /* Ends the current request, so that further replies to it are dropped. */
 static inline void quorum_end_request(struct quorum_call *call)
@@ -105,8 +109,8 @@ void quorum_send(struct core *core, struct quorum_call *call, uint32_t members);
 void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
                      struct blob *params);
 /* Asks `relay` to pass the current request, a Transfer, on to `member`. The Transfer to `relay`
- * must follow. `answered` gets the reply, with the same handle and index as for a direct request.
- */
+ * must follow. `answered` gets the reply, with the same handle and index as for a direct
+ * request. */
 void quorum_send_relay(struct core *core, struct quorum_call *call, unsigned member, node_id relay,
                        rpc_done_fn *answered);
 /* Sends the current request to a node that is not a member of the attempt. Its reply is counted in
@@ -138,7 +142,7 @@ static inline bool quorum_is_current(const struct quorum_call *call, uint64_t in
 }
 /* Counts a reply as failed whose status was OK but whose content cannot be decoded. */
 void quorum_unreadable(struct quorum_call *call, uint64_t index);
-/* Returns the members whose replies are pending. */
+/* Returns the mask of the replicas whose replies are pending. */
 static inline uint32_t quorum_pending(const struct quorum_call *call)
 {
     return call->asked & ~call->good & ~call->failed;
@@ -163,12 +167,13 @@ uint32_t electorate_nearest(const struct core *core, const struct electorate *el
 /* Returns true if a majority of the key's replicas is reachable now. */
 bool quorum_is_reachable(const struct core *core, struct slice key);
 
-/* Enters state PAUSE: ends the current request, and begins a new attempt after COORD_PAUSE_MS.
- * Likewise, quorum_stale() enters STALE and adopts the newer view, and quorum_end() enters DONE and
- * frees the operation. */
+/* quorum_pause() enters state PAUSE: ends the current request, and begins a new attempt after
+ * COORD_PAUSE_MS. Likewise, quorum_stale() enters STALE and adopts the newer view, and quorum_end()
+ * enters DONE and frees the operation. */
 void quorum_pause(struct core *core, struct operation *operation);
 void quorum_stale(struct core *core, struct operation *operation);
 void quorum_end(struct core *core, struct operation *operation);
-void quorum_on_view_adopted(struct core *core, struct quorum_call *call); /* retries unless NULL */
+/* Retries the operation after a newer view was adopted. Does nothing if `call` is NULL. */
+void quorum_on_view_adopted(struct core *core, struct quorum_call *call);
 
 #endif

@@ -1,5 +1,6 @@
 /* stand_in: decides when a data replica counts as down, so that the partition's witness stands in
- * for it and a file chunk is acknowledged with fewer copies of its data (PROTOCOL 25).
+ * for it and a file chunk is acknowledged with fewer copies of its data
+ * (protocol/witnesses.md#standing-in).
  *
  * That costs redundancy, so a replica that is merely slow or briefly silent is waited for. It is
  * down if gossip has declared it dead, if it is recovering, if a request to it has failed, or if it
@@ -17,7 +18,7 @@ enum { STAND_IN_PATIENCE_MS = 10000 };
 uint32_t stand_in_witnesses(const struct electorate *electorate, struct slice key);
 
 /* Returns the time at which a request stops waiting for data replicas: after STAND_IN_PATIENCE_MS,
- * or half of its time if that is less. */
+ * or halfway to its deadline if that is earlier. */
 uint64_t stand_in_due_us(uint64_t begun_us, uint64_t deadline_us);
 
 /* Returns a mask of the non-witness replicas that are dead, removed, recovering or stalled. */
@@ -36,12 +37,13 @@ void stand_in_on_answer(struct core *core, node_id id);
 /* Notes that a replica has refused a record for lack of space. */
 void stand_in_on_no_space(struct core *core, node_id id);
 
-/* Says whether a put of new data needs a witness that is full. Such a put must not reach a replica,
- * or its outcome would be unknown. The asker and the coordinator both check, because either may be
- * the first to know. A put that passes both is accepted from the witness's reserve. */
+/* Whether a put of new data needs a witness whose disk is full. Such a put must not reach a
+ * replica, or its outcome would be unknown. The requesting node and the coordinator both check,
+ * because either may be the first to know. A put that passes both is accepted from the witness's
+ * reserve. */
 enum witness_need {
     WITNESS_NO_OBSTACLE,
-    WITNESS_MAY_BE_NEEDED, /* a data replica is silent, and the put must wait for its fate */
+    WITNESS_MAY_BE_NEEDED, /* a data replica is silent; the put waits until it is up or down */
     WITNESS_NEEDED
 };
 enum witness_need stand_in_needs_full_witness(const struct core *core, struct slice key,

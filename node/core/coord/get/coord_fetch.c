@@ -1,4 +1,5 @@
-/* coord_fetch: reads an immutable key, such as a chunk (PROTOCOL 8). Any one intact copy will do.
+/* coord_fetch: reads an immutable key, such as a chunk (protocol/chunks.md#immutable-keys). Any one
+ * intact copy will do.
  *
  * Each read costs a disk seek, so a read goes to one replica and may wait in its queue until the
  * deadline. The next replica is tried when that one has no copy, is busy or becomes unreachable. A

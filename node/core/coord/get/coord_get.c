@@ -1,5 +1,5 @@
-/* coord_get: a quorum get (PROTOCOL 5): r owners of every live layout, the others after a while;
- * what they show is answered when it is chosen, settled first when it is not.
+/* coord_get: a quorum get (protocol/get.md#quorum-get): r owners of every live layout, the others
+ * after a while; what they show is answered when it is chosen, settled first when it is not.
  *
  * Enters from: ask.c. Leaves to: GET at the owners (replica.c), coord_get_settle.c,
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
@@ -179,7 +179,7 @@ static uint32_t owners_reachable(const struct core *core, const struct coord_get
 void get_held(struct core *core, struct coord_get *get)
 {
     /* The caller may delete the chunks of the version that a sloppy put has replaced, so snapshots
-     * must stop showing that version first (PROTOCOL 12). */
+     * must stop showing that version first (protocol/snapshot-sealing.md#sloppy-puts). */
     if (get->call.done == NULL || get->at_us != 0 || get->admits ||
         !shown_sibling_is_due(&get->call.tally.base)) {
         get_answer(core, get, false);

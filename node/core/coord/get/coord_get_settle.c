@@ -1,6 +1,6 @@
 /* coord_get_settle: what a get does before and behind its answer so that later gets do not go back
- * (PROTOCOL 5): a register that is not chosen is settled by an owner; siblings go to n - r + 1
- * owners; stale and absent owners are repaired by an owner.
+ * (protocol/get.md#quorum-get): a register that is not chosen is settled by an owner; siblings go
+ * to n - r + 1 owners; stale and absent owners are repaired by an owner.
  *
  * Enters from: coord_get.c. Leaves to: REPAIR (coord_put.c), TRANSFER (replica_transfer.c). */
 #include "core/coord/get/coord_get.h"

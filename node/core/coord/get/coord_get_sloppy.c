@@ -1,6 +1,6 @@
 /* coord_get_sloppy: a get where no quorum of owners answers and the caller is not strict
- * (PROTOCOL 5, sloppy get): the visible part of what r storing members show, owners and fallbacks,
- * and marked so. "Not found" only when an owner is among them.
+ * (protocol/get.md#sloppy-get): the visible part of what r storing members show, owners and
+ * fallbacks, and marked so. "Not found" only when an owner is among them.
  *
  * Enters from: coord_get.c. Leaves to: GET at the fallbacks. */
 #include "core/coord/coord_own.h"

@@ -11,7 +11,7 @@
 struct decoding {
     struct work work;
     struct arena arena;
-    struct rpc_answer answer; /* has a reference to its frame */
+    struct rpc_answer answer; /* the held-back reply; holds a reference to its frame */
     struct record record;
     struct shard_set shards;
     fetch_decoded_fn *decoded;

@@ -6,7 +6,8 @@
 #include "core/rpc/rpc.h"
 #include "rules/shards.h"
 
-/* Takes the reply, with the chunk's contents, or with NULL if they could not be decoded. */
+/* Receives the held-back Get reply, and the chunk's contents, or NULL if they could not be
+ * decoded. */
 typedef void fetch_decoded_fn(struct core *core, uint64_t handle, uint64_t index,
                               const struct rpc_answer *answer, const struct blob *contents);
 

@@ -10,7 +10,8 @@ enum { LATENCY_DECAY = 8, LATENCY_EXPIRY_US = 10000000 };
 struct read_load {
     unsigned pending;
     uint64_t latency_us;
-    uint64_t progress_us; /* the last reply with data, or the end of the last idle time */
+    /* Time of the node's last reply with data, or when it last ceased to be idle. */
+    uint64_t progress_us;
 };
 
 static struct read_load *load_of(const struct core *core, node_id id)

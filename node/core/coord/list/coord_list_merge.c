@@ -1,6 +1,7 @@
 /* coord_list_merge: what the members' entries say together: for each name the entry with the
  * highest ballot among the owners of its key; a tombstone hides it. A name is in doubt if it has
- * siblings, or if a tombstone for it may have been omitted (PROTOCOL 5).
+ * siblings, or if a tombstone for it may have been omitted
+ * (protocol/listings.md#omitted-tombstones).
  *
  * Enters from: coord_list.c. Leaves to: coord_list_resolve.c. */
 #include "core/coord/list/coord_list.h"

@@ -1,7 +1,8 @@
-/* coord_list_resolve: completes a merged page. A name that the members' entries leave in doubt is
- * read with a get, many at a time. Then the caller gets the page, or the next one is requested if
- * this one has no live name. A caller that lists in steps requests that page itself, so that its
- * own deadlines can follow the progress. */
+/* coord_list_resolve: completes a page of a directory listing that was merged from several
+ * replicas. A name that the members' entries leave in doubt is read with a get, many at a time.
+ * Then the caller gets the page, or the next one is requested if this one has no live name. A
+ * caller that lists in steps requests that page itself, so that its own deadlines can follow the
+ * progress. */
 #include "core/coord/list/coord_list.h"
 #include "rules/key.h"
 #include "wire/client.h"

@@ -1,5 +1,5 @@
 /* coord_name_log: TOYSTORE_NAME_LOG, the names that have changed in a directory since an earlier
- * such request (PROTOCOL 13).
+ * such request (protocol/change-notification.md#logs-of-changed-names).
  *
  * It reads the logs of all storage nodes that gossip does not consider dead (lease/name_log.h). A
  * *position* is an encoded name_log_request with a mark for each storage node. Two positions are
@@ -14,10 +14,10 @@
 struct log_reading {
     ask_done_fn *done;
     uint64_t done_handle;
-    struct blob *earlier; /* the caller's position, or empty */
+    struct blob *earlier; /* the caller's previous position in the change logs, or empty */
     struct blob *directory;
-    uint32_t layouts[2];         /* the numbers of the oldest and the newest */
-    struct name_log_item *marks; /* of the new position; those of the live nodes come first */
+    uint32_t layouts[2];         /* numbers of the oldest and the newest live layout */
+    struct name_log_item *marks; /* each node's new log position; the live nodes come first */
     size_t count, live_count;
 };
 

@@ -1,6 +1,7 @@
-/* coord_accept: the accepts of a put, own first (PROTOCOL 3 and 4): the coordinator commits its
- * copy, then sends the others theirs all at once, answers at q and finishes the rest behind the
- * answer, with hints for owners that could not be reached. */
+/* coord_accept: the accepts of a put, own first (protocol/replica-operations.md#operations,
+ * protocol/exclusive-put.md#a-put-by-the-leader): the coordinator commits its copy, then sends the
+ * others theirs all at once, answers at q and finishes the rest behind the answer, with hints for
+ * owners that could not be reached. */
 #include "core/coord/put/coord_put.h"
 #include "core/coord/put/put_withdrawal.h"
 #include "core/coord/stand_in.h"
@@ -54,8 +55,9 @@ bool put_adopts_recall(const struct coord_put *put, const struct record *record)
            !op_id_equal(&version->op, &put->put.op.id);
 }
 
-/* Whose op the accept is for, so that its asker is not told of its own change (PROTOCOL 10). A
- * round may find the op in place, from an attempt that was refused, and accept it as it is. */
+/* Whose op the accept is for, so that its asker is not told of its own change
+ * (protocol/leases.md#rules). A round may find the op in place, from an attempt that was refused,
+ * and accept it as it is. */
 static struct op_id accept_for(const struct coord_put *put, const struct record *record)
 {
     bool found = put->kind == TASK_PUT && op_id_equal(&record->reg.version.op, &put->put.op.id);

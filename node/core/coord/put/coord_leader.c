@@ -1,6 +1,7 @@
-/* coord_leader: a put in one round (PROTOCOL 4, as leader): of a partition whose owners have
- * promised all its keys at once, or of one key after a round of this node's own. The own record is
- * judged and accepted in one turn of the key; whatever is not plainly "apply" goes by rounds.
+/* coord_leader: a put in one round (protocol/exclusive-put.md#a-put-by-the-leader): of a partition
+ * whose owners have promised all its keys at once, or of one key after a round of this node's own.
+ * The own record is judged and accepted in one turn of the key; whatever is not plainly "apply"
+ * goes by rounds.
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c, or coord_round.c when it may not. */
 #include "core/coord/put/coord_put.h"

@@ -1,4 +1,5 @@
-/* coord_old_versions: keeps the version that a put replaces, if a snapshot shows it (PROTOCOL 12).
+/* coord_old_versions: keeps the version that a put replaces, if a snapshot shows it
+ * (protocol/snapshots.md#mutable-keys).
  *
  * Old values stay in the register while it has room (rules/old_versions.h). Otherwise each large
  * one is first stored as a copy, an immutable key that is deleted as soon as the put is chosen. Its
@@ -19,7 +20,8 @@ void put_follow_past(struct core *core, struct coord_put *put)
 }
 
 /* Returns true if this node had the base when it caught up in a later era. The catch-up has then
- * seen it at a majority, or a round would have given it a ballot of that era (PROTOCOL 7). */
+ * seen it at a majority, or a round would have given it a ballot of that era
+ * (protocol/rebalancing.md#catching-up). */
 static bool base_outlived_catch_up(struct core *core, const struct coord_put *put)
 {
     const struct tally *tally = &put->call.tally;

@@ -1,4 +1,5 @@
-/* coord_put: a coordinator's tasks on one key (PROTOCOL 4): the door, the queue, the answer.
+/* coord_put: a coordinator's tasks on one key (protocol/exclusive-put.md#the-coordinator): the
+ * door, the queue, the answer.
  *
  * Enters from: FORWARD and REPAIR (dispatch.c), coord_settle.
  * Leaves to: coord_leader.c and coord_round.c, which run it; then rpc_reply or the caller's done.

@@ -27,7 +27,8 @@ struct coord_key {
     uint8_t name[];
 };
 
-/* A key whose last round was this node's: it leads the key in that view (PROTOCOL 4, leader). */
+/* A key whose last round was this node's: it leads the key in that view
+ * (protocol/exclusive-put.md#a-put-by-the-leader). */
 struct key_led {
     struct ballot ballot; /* turn 0 */
     struct view view;
@@ -147,8 +148,8 @@ void put_accept(struct core *core, struct operation *operation);
 /* Stragglers have answered or will not: hints for those that miss it, then the end. */
 void put_behind(struct core *core, struct operation *operation);
 bool put_alone(const struct coord_put *put); /* the key's only owner, in one live layout */
-/* Returns true if the round completes another writer's recall of a delegation. The asker may be
- * the holder, so the replicas must not exempt it from the Recall (PROTOCOL 17). */
+/* Returns true if the round completes another writer's recall of a delegation. The asker may be the
+ * holder, so the replicas must not exempt it from the Recall (protocol/delegations.md#rules). */
 bool put_adopts_recall(const struct coord_put *put, const struct record *record);
 uint32_t put_self(const struct core *core, const struct coord_put *put);
 const struct ballot *put_promised(struct core *core, const struct coord_put *put,

@@ -1,6 +1,6 @@
-/* coord_round: a put in two rounds (PROTOCOL 4, prepare and accept; CASPaxos): what any owner can
- * do. The own promise is committed first and its ballot is above all that this node has seen, so
- * that no ballot is used twice.
+/* coord_round: a put in two rounds (protocol/exclusive-put.md#a-full-round; CASPaxos): what any
+ * owner can do. The own promise is committed first and its ballot is above all that this node has
+ * seen, so that no ballot is used twice.
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/put/coord_put.h"
@@ -119,8 +119,8 @@ static bool needs_value(const struct coord_put *put)
            (directory && put->put.change != TOYSTORE_DELETE);
 }
 
-/* Has the base chosen as it is, and then begins again (PROTOCOL 12). So the history of a register
- * has only chosen versions, and a late put ends with a final stamp. */
+/* Has the base chosen as it is, and then begins again (protocol/snapshot-sealing.md#late-puts). So
+ * the history of a register has only chosen versions, and a late put ends with a final stamp. */
 static void prove_base(struct core *core, struct coord_put *put)
 {
     put->proving = true;

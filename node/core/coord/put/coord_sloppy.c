@@ -1,7 +1,7 @@
-/* coord_sloppy: a put without a majority (PROTOCOL 6): reads what owners and fallbacks show, makes
- * a sibling that covers what it read, and stores it with the same op at reachable owners, then
- * fallbacks in rank order, which keep a hint for the owner they stand for. W distinct storing
- * members make it OK.
+/* coord_sloppy: a put without a majority (protocol/sloppy-quorum.md#sloppy-puts): reads what owners
+ * and fallbacks show, makes a sibling that covers what it read, and stores it with the same op at
+ * reachable owners, then fallbacks in rank order, which keep a hint for the owner they stand for. W
+ * distinct storing members make it OK.
  *
  * Enters from: ask_put.c. Leaves to: GET and HINT_PUT (replica_request.c). */
 #include "core/coord/coord_own.h"
@@ -167,8 +167,9 @@ static bool named(const struct coord_sloppy *put, const struct op_id *op)
     return false;
 }
 
-/* PROTOCOL 2: covers of a sloppy put are the sloppy puts that its writer read and replaces, their
- * covers, and covers and recent of the register it read; `sees` is that register's ballot. */
+/* protocol/records.md#fields: covers of a sloppy put are the sloppy puts that its writer read and
+ * replaces, their covers, and covers and recent of the register it read; `sees` is that register's
+ * ballot. */
 static void cover_read(struct coord_sloppy *put, struct sloppy *sloppy)
 {
     const struct record *base = &put->call.tally.base;

@@ -1,5 +1,5 @@
 /* coord_store: an immutable key (a chunk, a page) goes to all owners of every live layout at once
- * and is acknowledged at q in each; who misses it gets a hint (PROTOCOL 8).
+ * and is acknowledged at q in each; who misses it gets a hint (protocol/chunks.md#immutable-keys).
  *
  * A reachable replica has until the deadline, because its disk may have a long queue. A replica
  * whose queue is full is sent the chunk again after a growing pause, while it is needed for the

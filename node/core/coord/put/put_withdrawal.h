@@ -1,6 +1,6 @@
 /* put_withdrawal: undoes a put that the coordinator has accepted, and that full replicas keep from
- * being chosen (PROTOCOL 4, "Full replicas"). The put then fails with NO-SPACE, instead of staying
- * in doubt.
+ * being chosen (protocol/exclusive-put.md#withdrawals). The put then fails with NO-SPACE, instead
+ * of staying in doubt.
  *
  * This takes one more Paxos round, whose base comes only from the replicas that have refused. They
  * overlap every majority, so if they lack the put, it was not chosen. Once their base is chosen at
@@ -10,10 +10,12 @@
 
 #include "core/coord/put/coord_put.h"
 
-/* For an accept that has reached no quorum. Returns true if the next round is a withdrawal. */
+/* Call this when a put's accept has reached no quorum. Returns true if the next Paxos round will
+ * withdraw the put. */
 bool withdrawal_begin(struct coord_put *put);
 
-/* Accepts the merged promises unchanged. If they may hold the put, an ordinary round follows. */
+/* Continues a withdrawal after its prepare phase: proposes the merged promises unchanged. If they
+ * may contain the put, an ordinary round follows. */
 void withdrawal_on_promises(struct core *core, struct coord_put *put);
 
 #endif

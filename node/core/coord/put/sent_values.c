@@ -10,7 +10,7 @@ enum { SENT_VALUES_MAX = 64 }; /* at most 4 MiB */
 struct sent_value {
     uint64_t key_hash;
     struct op_id op;
-    struct blob *value; /* NULL: the slot is empty */
+    struct blob *value; /* the cached value; NULL: the slot is empty */
 };
 
 void coord_sent_values_init(struct coord *coord)

@@ -1,6 +1,6 @@
-/* sent_values: the values with which this node has lately replaced others. They are the bases of
- * its Deltas (PROTOCOL 4, "Deltas"): the next version of a key repeats most of its value, and a new
- * chunk repeats the patches in its file record.
+/* sent_values: a cache of the values that this node has recently written over older versions. They
+ * are the bases of its Deltas (protocol/exclusive-put.md#deltas): the next version of a key repeats
+ * most of its value, and a new chunk repeats the patches in its file record.
  *
  * This is only a guess at what the replicas have. Nothing invalidates it. */
 #ifndef TOYSTORE_CORE_SENT_VALUES_H
@@ -14,7 +14,7 @@ void sent_values_note(struct core *core, const struct toystore_request *put, str
  * The caller owns the result. */
 struct blob *sent_values_forward_delta(const struct core *core, const struct toystore_request *put,
                                        const struct blob *params);
-/* Has the current request of `call`, the Transfer of a chunk, sent as a Delta to the replicas that
+/* Makes `call` send its current request, the Transfer of a chunk, as a Delta to the replicas that
  * also store the chunk's file record. Does nothing if that would save little. */
 void sent_values_use_for_chunk(const struct core *core, struct quorum_call *call);
 

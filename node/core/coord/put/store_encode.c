@@ -23,7 +23,7 @@ struct encoding {
     bool is_framed;
     uint8_t points[ELECTORATE_MAX];
     unsigned point_count;
-    struct blob *padded; /* contains value.stored, unless the request does */
+    struct blob *padded; /* buffer that holds value.stored, unless that points into the request */
     struct encoded_value value;
 };
 

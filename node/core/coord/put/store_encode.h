@@ -1,14 +1,15 @@
 /* store_encode: compresses, checksums and codes the value of an immutable key, before it is stored.
- * A large value is encoded as work (state/work.h), so that the event loop does not read it. */
+ * A large value is encoded on a worker thread (state/work.h), so that the event loop does not read
+ * it. */
 #ifndef TOYSTORE_CORE_STORE_ENCODE_H
 #define TOYSTORE_CORE_STORE_ENCODE_H
 
 #include "core/coord/quorum_call.h"
 
 struct encoded_value {
-    struct slice stored; /* the value, or its compressed frames */
-    struct slice table;  /* of the frames; empty: the value is not framed */
-    /* The shards for today's replicas, if any were made. */
+    struct slice stored; /* bytes to store: the value itself, or its compressed frames */
+    struct slice table;  /* index of the compressed frames; empty: the value is not framed */
+    /* The erasure-coding stripe, and the shards for the current replicas, if any were made. */
     unsigned stripe;
     struct blob *shards[ELECTORATE_MAX];
 };

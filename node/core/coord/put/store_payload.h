@@ -8,27 +8,30 @@
 struct store_payload {
     enum { PAYLOAD_TOMBSTONE, PAYLOAD_VALUE, PAYLOAD_SHARDS, PAYLOAD_LINK } kind;
     struct op_id name;
-    uint64_t time_us;    /* when it was made, or deleted */
-    struct blob *packed; /* contains `record`; of a value, it is the Transfer */
-    size_t item_offset;  /* in `packed`, behind the view */
-    struct slice record; /* encoded; for shards, with the whole value; for a link, empty */
-    struct blob *source; /* of a link: the key of the chunk that it shares */
-    struct blob *head;   /* of a value with a body, for witnesses; NULL until one is sent it */
-    struct blob *shards[ELECTORATE_MAX]; /* those of struct encoded_value */
+    uint64_t time_us;    /* time at which the chunk or page was created or deleted */
+    struct blob *packed; /* buffer that contains `record`; for PAYLOAD_VALUE, the whole Transfer */
+    size_t item_offset;  /* offset of the transferred item in `packed`, after the view */
+    struct slice record; /* encoded record: with the whole value for shards, and empty for a link */
+    struct blob *source; /* for PAYLOAD_LINK, the key of the chunk whose data is shared */
+    /* The chunk's metadata without its body, for witnesses; NULL until first needed. */
+    struct blob *head;
+    /* Erasure-coded shards, shared with struct encoded_value. */
+    struct blob *shards[ELECTORATE_MAX];
 };
 
-/* Packs the request, whose value has been encoded. `call` has its key and partition. */
+/* Builds the message that stores `request` at the replicas, from its encoded `value`. `call`
+ * supplies the key and partition. */
 void payload_init(struct core *core, struct store_payload *payload, const struct quorum_call *call,
                   const struct toystore_request *request, struct op_id name,
                   const struct encoded_value *value);
 void payload_free(struct store_payload *payload);
-/* Frees the bytes early, and leaves `record` empty. The request cannot be sent any more. */
+/* Frees the payload's buffers early, and leaves `record` empty. It cannot be sent afterwards. */
 void payload_drop(struct store_payload *payload, struct quorum_call *call);
 
-/* Begins the request of a new attempt of `call`. */
+/* Makes the payload the current request of a new attempt of `call`, without sending it yet. */
 void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered);
-/* Sends it to those of `members` that have not been sent it. A witness gets only the head of a file
- * chunk. */
+/* Sends the payload to those of `members` that have not been sent it. A witness gets only the head
+ * (metadata) of a file chunk. */
 void payload_send(struct core *core, struct store_payload *payload, struct quorum_call *call,
                   uint32_t members);
 

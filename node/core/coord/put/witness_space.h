@@ -1,6 +1,6 @@
 /* witness_space: measures the free space of a witness before a put that needs it for its quorum
- * (PROTOCOL, "A full witness"). Gossip reports a full disk only after seconds. A put that the
- * witness refuses meanwhile is in doubt until it has space again. */
+ * (protocol/witnesses.md#a-full-witness). Gossip reports a full disk only after seconds. A put that
+ * the witness refuses meanwhile is in doubt until it has space again. */
 #ifndef TOYSTORE_CORE_COORD_PUT_WITNESS_SPACE_H
 #define TOYSTORE_CORE_COORD_PUT_WITNESS_SPACE_H
 

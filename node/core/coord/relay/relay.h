@@ -1,5 +1,5 @@
 /* relay: a client sends a large chunk to one data replica, the *relay*, which passes it on to the
- * others (PROTOCOL 8, "Relays"). This is the writer's side.
+ * others (protocol/chunks.md#relays). This is the writer's side.
  *
  * A relay only carries messages. The writer sends it one Relay request for each other data replica,
  * and then the ordinary Transfer. The reply to a Relay is that replica's reply to the Transfer, so
@@ -11,35 +11,41 @@
 
 #include "core/coord/quorum_call.h"
 
-enum { RELAY_SIZE_MIN = 128 << 10 }; /* below that, the second hop costs more than it saves */
+/* Smallest chunk that is relayed, in bytes. Below that, the second hop costs more than it saves. */
+enum { RELAY_SIZE_MIN = 128 << 10 };
 
 enum relay_state {
     RELAY_UNUSED,     /* this attempt sends every copy directly */
-    RELAY_WAITING,    /* for the quorum */
-    RELAY_TAKEN_BACK, /* the same, while direct copies race with the relayed ones */
+    RELAY_WAITING,    /* the chunk is being relayed, and has no quorum yet */
+    RELAY_TAKEN_BACK, /* no quorum yet; direct copies now race with the relayed ones */
     RELAY_FINISHING   /* the quorum is complete, and further copies may be under way */
 };
 
-/* A member of the operation that stores a chunk. Masks are over the members of `call`. */
+/* The state of one relayed chunk, embedded in the operation that stores it. Masks are over the
+ * members of `call`. */
 struct relay {
     enum relay_state state;
     struct quorum_call *call;
-    unsigned member; /* the relay */
+    unsigned member; /* index of the relaying replica among the members of `call` */
     node_id node;
     size_t size;
-    uint32_t entrusted;  /* replicas that only the relay sends to, and that have not replied */
-    uint32_t taken_back; /* replicas that were sent a direct copy, unless the relayed one won */
+    /* Mask of replicas that only the relay sends to, and that have not replied. */
+    uint32_t entrusted;
+    /* Mask of replicas that were sent a direct copy, unless the relayed one won. */
+    uint32_t taken_back;
     uint64_t begun_us, limit_us;
     struct timer timer;
     void (*on_overdue)(struct core *core, struct relay *relay);
 };
 
 struct relay_options {
-    uint32_t replicas;     /* that are to get the current request */
-    uint32_t reachable;    /* those of them that may be the relay */
-    uint64_t limit_us;     /* then the relay is overdue, however slow the writer's own link is */
-    rpc_done_fn *on_reply; /* like the callback of the request; must call relay_on_reply() */
-    void (*on_overdue)(struct core *core, struct relay *relay); /* must call relay_take_back() */
+    uint32_t replicas;  /* mask of the replicas that must get the chunk */
+    uint32_t reachable; /* subset of `replicas` that may be chosen as the relay */
+    /* Time at which the relay is overdue, however slow the writer's own link is. */
+    uint64_t limit_us;
+    rpc_done_fn *on_reply; /* callback for the relayed replies; must call relay_on_reply() */
+    /* Called when the relay is overdue; must call relay_take_back(). */
+    void (*on_overdue)(struct core *core, struct relay *relay);
 };
 
 /* If the current request of `call`, the Transfer of a chunk, should go through a relay, sends the
@@ -50,7 +56,7 @@ bool relay_begin(struct core *core, struct relay *relay, struct quorum_call *cal
 
 enum relay_outcome {
     RELAY_REPLIED, /* `answer` is the replica's own reply */
-    RELAY_FAILED,  /* the replica's only copy has failed, and now counts so in `call` */
+    RELAY_FAILED,  /* the only copy sent to the replica has failed; `call` counts it as failed */
     RELAY_OBSOLETE /* the relayed copy has failed, and no longer matters */
 };
 
@@ -58,8 +64,8 @@ enum relay_outcome {
  * nothing about that replica. */
 enum relay_outcome relay_on_reply(struct core *core, struct relay *relay, unsigned member,
                                   const struct rpc_answer *answer);
-/* Stops relying on the relay. Returns the replicas that the caller must send the Transfer to; they
- * count as not asked. */
+/* Stops relying on the relay. Returns the replicas that the caller must send the Transfer to; the
+ * call no longer counts them as asked. */
 uint32_t relay_take_back(struct core *core, struct relay *relay);
 /* Records the relay node's speed, for later choices. Call it when the chunk has its quorum. */
 void relay_on_quorum(struct core *core, struct relay *relay);

@@ -1,4 +1,4 @@
-/* relay_choice: chooses the replica that relays a chunk (PROTOCOL 8, "Relays").
+/* relay_choice: chooses the replica that relays a chunk (protocol/chunks.md#relays).
  *
  * Replicas take turns, because a relay sends more than it receives. A replica is left out if it is
  * much farther or slower than the second best. The comparison is not with the best, since a quorum

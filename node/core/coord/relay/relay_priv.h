@@ -5,11 +5,11 @@
 #include "core/coord/relay/relay.h"
 
 struct relays {
-    struct map by_key;      /* chunk key -> struct relay that is in use */
-    uint64_t took_us;       /* see relay_recent_peak(); of all relays */
-    uint64_t overtaken_us;  /* the latest start of a chunk that has got its quorum */
-    uint64_t turns;         /* relays chosen so far */
-    struct pool held_syncs; /* relay_sync.c */
+    struct map by_key; /* chunk key -> struct relay, for the chunks being relayed */
+    uint64_t took_us;  /* recent peak time to a quorum, over all relays; see relay_recent_peak() */
+    uint64_t overtaken_us;  /* latest start time of any chunk that has reached its quorum */
+    uint64_t turns;         /* number of relays chosen so far, for round-robin choice */
+    struct pool held_syncs; /* Sync requests that wait for relayed chunks (relay_sync.c) */
 };
 
 static inline bool relay_lacks_quorum(const struct relay *relay)

@@ -23,8 +23,8 @@ struct relay_serve {
     struct expected_transfer {
         uint64_t conn, key_hash, size;
     } transfer;
-    struct relay_serve *next; /* waits for the same Transfer */
-    struct timer timer;       /* set in the first of those */
+    struct relay_serve *next; /* next Relay request that waits for the same Transfer */
+    struct timer timer;       /* timeout of that wait; set only in the first request of the chain */
 };
 
 static struct slice map_key_of(const struct expected_transfer *transfer)

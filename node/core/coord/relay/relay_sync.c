@@ -14,7 +14,7 @@ struct held_sync {
     pool_handle own;
     const struct relay *behind;
     struct timer timer;
-    /* the arguments of rpc_call() */
+    /* The saved arguments for the delayed rpc_call(). */
     node_id to;
     struct blob *params;
     unsigned timeout_ms;

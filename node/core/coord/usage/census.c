@@ -1,4 +1,4 @@
-/* census: the phases of a count, and its tasks; see census.h. */
+/* census: the phases of a directory usage count, and its tasks; see census.h. */
 #include "core/coord/usage/census.h"
 
 #include <stdlib.h>

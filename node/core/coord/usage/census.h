@@ -1,4 +1,5 @@
-/* census: the arithmetic of a directory usage count (PROTOCOL 14), in a fixed amount of memory.
+/* census: the bookkeeping of a directory usage count, as for du
+ * (protocol/directory-usage.md#memory), in a fixed amount of memory.
  *
  * A census hands out *tasks*, each of which needs a request, and takes them back with their
  * replies. Whatever grows with the tree is in a sorter, which also brings duplicates together. A
@@ -12,30 +13,33 @@
 #include "wire/messages.h"
 
 enum {
-    CENSUS_BATCHES = 4,      /* requests of a round, before they are divided among members */
-    CENSUS_LOOKUPS = 64,     /* gets of a round */
-    CENSUS_LINES_MAX = 8192, /* subdirectories in a result */
+    CENSUS_BATCHES = 4,      /* batched requests per round, before they are divided among members */
+    CENSUS_LOOKUPS = 64,     /* single-key gets per round */
+    CENSUS_LINES_MAX = 8192, /* most subdirectories that a result lists */
     CENSUS_CACHED_LINES = 1024
 };
 
-/* A *line* is a subdirectory of the top directory, with all below it. Line 0 has the rest. */
+/* The position of a directory in the counted tree. A *line* of the result is a subdirectory of the
+ * top directory, with everything below it. Line 0 has the rest. */
 enum place_kind {
     PLACE_TOP,
     PLACE_LINE,
     PLACE_BELOW,
-    PLACE_ANNEX /* its subdirectories are annexes too, and none counts as a directory */
+    /* Hidden S3 directory (rules/annex.h) or one below it; not counted as a directory. */
+    PLACE_ANNEX
 };
 
 /* A directory to read, or the directory of an entry to get. */
 struct sum_place {
     uint32_t line;
     enum place_kind kind;
-    size_t at, size; /* of its prefix, or of the entry's key, in the task's text */
+    /* Offset and length, in task->text, of the directory's prefix or the entry's key. */
+    size_t at, size;
 };
 
 struct sum_file {
     struct op_id file;
-    uint64_t twin; /* rules/annex.h; 0: none */
+    uint64_t twin; /* number shared by clones of one S3 version, which count once; 0: none */
     uint32_t line;
 };
 
@@ -46,12 +50,12 @@ struct sum_entry {
     uint64_t size;
 };
 
-/* The name of a location record. */
+/* A directory's id as text, which is the name of its location record. */
 struct sum_directory_id {
     char text[OP_TEXT_SIZE];
 };
 
-/* A directory at the name to which it has moved. That key and the directory's prefix follow. */
+/* The new location of a renamed directory. Its new key and its prefix follow this header. */
 struct sum_arrival {
     uint32_t flags, key_size;
 };
@@ -60,25 +64,31 @@ enum sum_task_kind {
     TASK_DIRECTORIES,
     TASK_FILES,
     TASK_LOOKUP,
-    TASK_LOCATE,   /* finds the directory whose sum_directory_id is the text */
-    TASK_LOG,      /* reads the logs from the position in the text; `after_name` gets the next */
-    TASK_LOCATIONS /* lists location records. Both reply with an array of sum_directory_id. */
+    TASK_LOCATE, /* finds the current name of the directory whose id is in `text` */
+    /* Reads the change logs from the position in `text`; `after_name` gets the next position. */
+    TASK_LOG,
+    TASK_LOCATIONS /* lists location records; like TASK_LOG, returns sum_directory_ids */
 };
 
 struct sum_task {
     struct list link;
     enum sum_task_kind kind;
-    struct blob *items, *text; /* sum_file for TASK_FILES, otherwise sum_place */
-    /* The position to continue at. It is valid on every replica. */
+    /* `items` is an array of sum_file for TASK_FILES, and otherwise of sum_place. `text` holds the
+     * keys or prefixes of the places, or the argument of a TASK_LOCATE or TASK_LOG. */
+    struct blob *items, *text;
+    /* Where the task resumes, on any replica: the items finished, and the listing position in the
+     * next. */
     size_t done;
     uint64_t after;
     struct blob *after_name;
-    node_id member;          /* 0: none is chosen */
-    struct blob *partitions; /* the bitmap of those that TASK_DIRECTORIES covers; NULL: all */
-    struct blob *reply;      /* NULL: the request has yet to succeed */
+    node_id member; /* storage node that serves the task; 0: not chosen yet */
+    /* Bitmap of the partitions that a TASK_DIRECTORIES covers; NULL: all. */
+    struct blob *partitions;
+    struct blob *reply; /* reply to the task's request; NULL until that has succeeded */
     struct sum_entry entry;
-    struct blob *arrival; /* a sum_arrival that a TASK_LOOKUP or TASK_LOCATE has found, or NULL */
-    bool has_more;        /* there are more location records, or the logs have a gap */
+    /* New location (sum_arrival) of a renamed directory that was found, or NULL. */
+    struct blob *arrival;
+    bool has_more; /* TASK_LOCATIONS: more records follow; TASK_LOG: the logs have a gap */
 };
 
 struct sum_amount {
@@ -87,18 +97,19 @@ struct sum_amount {
 
 struct census {
     enum census_phase {
-        CENSUS_START,       /* opens the logs of changed location records */
+        CENSUS_START,       /* opens the change logs that show directory renames */
         CENSUS_DIRECTORIES, /* reads one level of the tree */
-        CENSUS_ENTRIES,     /* gets the entries of that level for which the index is not enough */
-        CENSUS_LOG,         /* reads those logs, after the last level */
-        CENSUS_LOCATIONS,   /* lists all location records, if the logs have a gap */
-        CENSUS_RELOCATED,   /* finds their directories; the walk goes on with the missed ones */
-        CENSUS_FILES,       /* requests the sizes of the files that have a file record */
-        CENSUS_COMPLETE,    /* `result` is set */
-        CENSUS_MALFORMED    /* a reply was malformed, and may have been counted in part */
+        /* Gets the level's entries that the listing index does not fully describe. */
+        CENSUS_ENTRIES,
+        CENSUS_LOG,       /* reads the logs of directory renames, after the last level */
+        CENSUS_LOCATIONS, /* lists all directory location records, if the logs have a gap */
+        CENSUS_RELOCATED, /* finds the renamed directories, and then walks those that were missed */
+        CENSUS_FILES,     /* requests the sizes of the files that have a file record */
+        CENSUS_COMPLETE,  /* the count has ended, and `result` is set */
+        CENSUS_MALFORMED  /* a reply was malformed, and may have been counted in part */
     } phase;
     struct list tasks;
-    struct buf result; /* an encoded struct sums */
+    struct buf result; /* the totals, as an encoded struct sums */
     struct scratch scratch;
 
     /* census_walk.c */
@@ -144,7 +155,8 @@ size_t census_buffered_bytes(const struct census *census);
 struct sum_task *census_add_task(struct census *census, enum sum_task_kind kind, struct blob *items,
                                  struct blob *text);
 void sum_task_free(struct sum_task *task);
-size_t sum_task_count(const struct sum_task *task); /* of its items */
+/* Returns the number of files, directories or entries in the task. */
+size_t sum_task_count(const struct sum_task *task);
 struct sum_file sum_task_file(const struct sum_task *task, size_t index);
 /* Returns the task's directory or entry with this index, and in `ret_text` its prefix or key. */
 struct sum_place sum_task_place(const struct sum_task *task, size_t index, struct slice *ret_text);
@@ -154,7 +166,7 @@ static inline struct sum_task *sum_task_of(struct list *link)
     return container_of(link, struct sum_task, link);
 }
 
-/* Only for a sorter that is not sealed. */
+/* Returns true if `sorter` has no records. Valid only before the sorter is sealed. */
 static inline bool census_sorter_is_empty(const struct sorter *sorter)
 {
     return sorter->records.size == 0 && sorter->run_count == 0;
@@ -171,28 +183,31 @@ bool census_next_directories(struct census *census);
 bool census_take_directories(struct census *census, struct sum_task *task);
 bool census_next_entry(struct census *census);
 void census_take_entry(struct census *census, struct sum_task *task);
-/* Queues a subdirectory for the next level. */
+/* Queues a subdirectory for the next level of the breadth-first walk. */
 void census_queue_subdirectory(struct census *census, const struct sum_place *parent,
                                struct slice name, struct slice prefix, uint32_t flags);
-/* Makes the queued directories the current level. Returns false if there are none. */
+/* Makes the queued directories the current level of the walk. Returns false if there are none. */
 bool census_enter_level(struct census *census);
-/* Ends the current level, and does the same unless the directories form a cycle. */
+/* Ends the current level of the walk, and then acts like census_enter_level() unless the
+ * directories form a cycle. */
 bool census_descend(struct census *census);
-/* Returns the line and the kind in a value of census->directories. */
+/* Decodes the result line and the place kind from a value of the sorter census->directories. */
 struct sum_place census_place_of_amount(struct slice value);
-/* Ends the walk, and adds up its directories. */
+/* Ends the walk of the tree, and adds the usage of its directories to the totals. */
 void census_count_directories(struct census *census);
 
 /* ---- census_moves.c ---- */
 
-/* Queues a read of the logs, which end unless they are read every two minutes. */
+/* Queues a read of the logs of directory renames, which expire unless they are read every two
+ * minutes. */
 void census_add_log_task(struct census *census);
 bool census_next_changes(struct census *census);
 void census_take_changes(struct census *census, struct sum_task *task);
 bool census_next_relocated(struct census *census);
-/* `arrival` is a sum_arrival, or empty. */
+/* Records the new location of a renamed directory. `arrival` is a sum_arrival, or empty. */
 void census_take_arrival(struct census *census, struct slice arrival);
-/* Makes the directories that the walk has missed the current level. Returns false if none. */
+/* Makes the renamed directories that the walk has missed its current level. Returns false if there
+ * are none. */
 bool census_catch_up(struct census *census);
 
 /* ---- census_files.c ---- */

@@ -12,13 +12,16 @@ enum { FILES_MAX = 4096 /* in one request */ };
 /* The key of a file in its sorter. The value is its twin number, or empty. */
 struct file_order {
     uint8_t cookie[8], session[SESSION_SIZE], sequence[8];
-    uint8_t has_twin; /* a further name, which has no twin number, makes the file count fully */
+    /* 1 if the name has a twin number (rules/annex.h). A name without one sorts first, so that the
+     * file counts fully. */
+    uint8_t has_twin;
     uint8_t line[4];
 };
 
 struct twin_order {
     uint8_t number[8];
-    uint8_t line[4]; /* inverted: an annex is in line 0, or else in that of the visible copy */
+    /* Result line, inverted so that the visible copy's line wins over an annex's line 0. */
+    uint8_t line[4];
 };
 
 void census_add_file(struct census *census, struct sum_file file)

@@ -1,4 +1,5 @@
-/* census_lines: adds up the total and each line, and encodes the result with the largest lines.
+/* census_lines: adds up the total of a usage count and each *line* (a subdirectory of the top
+ * directory), and encodes the result with the largest lines.
  *
  * Amounts collect in a small cache, and go to a sorter when another line needs their slot. The
  * sorter's key is the number of the line. A line's first record has its name. */

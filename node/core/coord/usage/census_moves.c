@@ -1,10 +1,12 @@
 /* census_moves: finds the directories that a walk has missed because they were renamed meanwhile.
  *
  * Each rename writes the directory's location record before it deletes the old name, and a move
- * also writes one for each new ancestor that has none (PROTOCOL 11). The logs of changed names
- * (PROTOCOL 13) show which of these records have changed since the count began; after a gap in the
- * logs, all of them are examined. A directory was missed if the walk has read its new parent, but
- * not the directory. The walk continues with those, and the logs are then read again. */
+ * also writes one for each new ancestor that has none
+ * (protocol/directory-rename.md#location-records). The logs of changed names
+ * (protocol/change-notification.md#logs-of-changed-names) show which of these records have changed
+ * since the count began; after a gap in the logs, all of them are examined. A directory was missed
+ * if the walk has read its new parent, but not the directory. The walk continues with those, and
+ * the logs are then read again. */
 #include "core/coord/usage/census.h"
 
 /* Only a tree that gains renamed directories all the time needs more. */

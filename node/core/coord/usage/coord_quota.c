@@ -1,7 +1,7 @@
 /* coord_quota: forwards a mount's report of added and removed data to the quota's counter, and
- * returns the current usage (PROTOCOL 15). The counter is the first reachable replica of the
- * quota's name (quota/counter.c). If it fails, the result has that error, and the usage that was
- * last stored. */
+ * returns the current usage (protocol/quotas.md#reports). The counter is the first reachable
+ * replica of the quota's name (quota/counter.c). If it fails, the result has that error, and the
+ * usage that was last stored. */
 #include "core/coord/coord_priv.h"
 #include "core/coord/quorum_call.h"
 #include "core/coord/usage/usage.h"
@@ -15,7 +15,7 @@ struct coord_use {
     uint64_t done_handle;
     char key[PART_KEY_SIZE_MAX];
     size_t key_size;
-    enum toystore_status status; /* of the request to the counter */
+    enum toystore_status status; /* outcome of the request to the node that tracks the quota */
 };
 
 /* `reply` may be empty. */

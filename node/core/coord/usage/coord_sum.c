@@ -1,6 +1,7 @@
-/* coord_sum: counts the recursive usage of a directory (PROTOCOL 14), in rounds. A job on another
- * thread advances the census, and then each of the census's tasks gets one request. A task whose
- * request has failed stays as it is, and is sent again once the members have been chosen anew.
+/* coord_sum: counts the recursive usage of a directory
+ * (protocol/directory-usage.md#counting-a-tree), in rounds. A job on another thread advances the
+ * census, and then each of the census's tasks gets one request. A task whose request has failed
+ * stays as it is, and is sent again once the members have been chosen anew.
  *
  * If the temporary file fails, as on a full disk, the count starts over in memory. */
 #include "core/coord/usage/coord_sum.h"

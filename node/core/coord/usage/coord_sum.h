@@ -1,6 +1,6 @@
 /* coord_sum: the state of one directory usage count. It is shared by coord_sum.c (its states),
- * coord_sum_members.c (who counts), coord_sum_round.c (requests), coord_sum_lookup.c (gets) and
- * coord_sum_changes.c (renames). */
+ * coord_sum_members.c (choice of replicas), coord_sum_round.c (requests), coord_sum_lookup.c (gets)
+ * and coord_sum_changes.c (renames). */
 #ifndef TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 #define TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 
@@ -9,12 +9,12 @@
 #include "core/coord/usage/usage.h"
 #include "core/state/scratch_job.h"
 
-enum { SUMS_MAX = 64 /* concurrent counts */ };
+enum { SUMS_MAX = 64 /* most usage counts that run at once */ };
 
-/* A member that counts for a subset of the partitions. */
+/* A storage node that computes the usage for a subset of the partitions. */
 struct sum_member {
     node_id id;
-    struct blob *partitions; /* a bitmap */
+    struct blob *partitions; /* bitmap of the partitions that the member counts */
 };
 
 struct coord_sum {
@@ -24,23 +24,25 @@ struct coord_sum {
     struct blob *key;
     enum pace_priority priority;
     unsigned deadline_ms;
-    bool is_deadline_fixed; /* otherwise it counts from the last progress */
+    bool is_deadline_fixed; /* false if the deadline restarts whenever the count makes progress */
     struct timer pause, deadline;
 
-    struct sum_member *members; /* none after a failure, until they are chosen again */
+    /* Nodes that count; none after a failure, until they are chosen again. */
+    struct sum_member *members;
     size_t member_count;
-    unsigned failures;   /* pauses since the last progress */
-    node_id last_failed; /* avoided if the others suffice */
+    unsigned failures;   /* pauses after failed requests since the last progress */
+    node_id last_failed; /* node whose request failed last; avoided if the others suffice */
 
-    uint64_t log_read_us; /* when the last TASK_LOG began */
+    uint64_t log_read_us; /* when the last read of the rename logs (TASK_LOG) began */
 
-    struct buf asked; /* the tasks of this round, as pointers */
-    size_t open;      /* their requests that have not ended */
+    struct buf asked; /* array of pointers to the tasks sent in this round */
+    size_t open;      /* number of this round's requests that are still pending */
 
-    /* In SUM_CENSUS, only the job uses these. */
+    /* The background job and the census that it advances. In state SUM_CENSUS, only the job may use
+     * them. */
     struct scratch_job job;
     struct census census;
-    char file_problem[240]; /* why the count does without its temporary file, or "" */
+    char file_problem[240]; /* why the count runs without its temporary file, or "" */
 };
 
 enum { SUM_NEW, SUM_CENSUS, SUM_WHO, SUM_ASK, SUM_PAUSE, SUM_DONE };
@@ -57,7 +59,7 @@ void sum_on_progress(struct core *core, struct coord_sum *sum);
 /* ---- coord_sum_members.c ---- */
 void sum_select_members(struct core *core, struct operation *operation);
 void sum_clear_members(struct coord_sum *sum);
-/* Divides each task without a member among the members. */
+/* Splits each unassigned task of a usage count among the storage nodes that count. */
 void sum_assign_tasks(struct core *core, struct coord_sum *sum);
 
 /* ---- coord_sum_round.c ---- */

@@ -7,13 +7,13 @@
 
 struct sum_lookup {
     pool_handle sum;
-    struct sum_task *task;    /* valid while the count exists */
-    struct rename_end intent; /* the intent record at the key, in `arena` */
+    struct sum_task *task;    /* task that this lookup serves; valid while the usage count exists */
+    struct rename_end intent; /* rename intent record found at the key, in `arena` */
     struct arena arena;
-    bool has_reread;                /* the key of a claim */
-    struct op_id file;              /* of the directory that a TASK_LOCATE looks for */
-    struct toystore_op location_op; /* the version of its location record that was read */
-    struct slice key;               /* that is being read, in `arena` */
+    bool has_reread;   /* true if the key of a void rename claim has been read a second time */
+    struct op_id file; /* id of the directory that a TASK_LOCATE searches for */
+    struct toystore_op location_op; /* version of that directory's location record, as read */
+    struct slice key;               /* key that is being read, in `arena` */
 };
 
 void sum_lookups_init(struct coord *coord)

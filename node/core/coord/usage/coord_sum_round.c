@@ -1,5 +1,5 @@
-/* coord_sum_round: sends one request for each task of a count, and keeps the replies for the
- * census. The round ends when each request has. */
+/* coord_sum_round: sends one request for each task of a directory usage count, and keeps the
+ * replies for the census. The round ends when all its requests have ended. */
 #include "core/coord/usage/coord_sum.h"
 #include "core/view/view.h"
 

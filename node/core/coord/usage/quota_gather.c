@@ -1,5 +1,6 @@
 /* quota_gather: has every member read the list of quotas and report its changes now, instead of
- * within 2 s, so that a usage which is read next includes them (PROTOCOL 15, "Reports").
+ * within 2 s, so that a usage which is read next includes them
+ * (protocol/quotas.md#gathering-reports).
  *
  * Normal path: one Gather request goes to each live member. The member flushes its file layer and
  * then its relay, and replies. If a member is dead or silent, the result is UNAVAILABLE. */
@@ -18,12 +19,12 @@ enum {
 struct asking {
     ask_done_fn *done;
     uint64_t handle;
-    bool has_dead_member; /* which may have died before it reported */
+    bool has_dead_member; /* true if a member is dead, and so may not have reported its usage */
 };
 
 struct quota_gathers {
-    struct pool asked;  /* of struct asking */
-    struct pool served; /* of struct rpc_origin */
+    struct pool asked;  /* gathers that this node has started (struct asking) */
+    struct pool served; /* Gather requests that this node is serving (struct rpc_origin) */
 };
 
 /* ---- at a member ---- */

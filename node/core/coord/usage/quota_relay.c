@@ -1,7 +1,7 @@
 /* quota_relay: reports the changes of the path-based RPC methods to the counters of the quotas
- * (PROTOCOL 15). Changes collect for each directory above them. A second later, the node reads the
- * list of quotas and reports those of the directories that are in it, so no request waits. A
- * report that fails is repeated. */
+ * (protocol/quotas.md#reports). Changes collect for each directory above them. A second later, the
+ * node reads the list of quotas and reports those of the directories that are in it, so no request
+ * waits. A report that fails is repeated. */
 #include "core/coord/coord_priv.h"
 #include "core/coord/usage/usage.h"
 #include "core/members/protocol.h"
@@ -27,10 +27,10 @@ struct relay_flush {
 struct quota_relay {
     enum { RELAY_IDLE, RELAY_GATHERING, RELAY_READING } state;
     struct timer timer;
-    struct map changes; /* prefix -> struct quota_report */
-    struct map limited; /* the prefixes in the last list of quotas */
+    struct map changes; /* directory prefix -> unreported usage change (struct quota_report) */
+    struct map limited; /* set of the directory prefixes that had a quota at the last read */
     struct pool calls;
-    struct buf flushes; /* of struct relay_flush */
+    struct buf flushes; /* callers that wait for a flush, as an array of struct relay_flush */
 };
 
 /* Ends the flushes once the list has been read and no report is in flight. */

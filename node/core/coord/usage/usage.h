@@ -16,26 +16,27 @@ void coord_sum_cancel(struct core *core, uint64_t count);
 
 /* Returns the first reachable replica of the key, or 0 if there is none. */
 node_id coord_first_replica(struct core *core, struct slice key);
-/* Reports to the counter of the quota `item` through coord_use(), filling in the quota's fields. */
+/* Sends a usage report to the node that tracks the quota `item`, through coord_use(). Fills in the
+ * quota's fields of `request`. */
 void coord_use_of(struct core *core, const struct quota_item *item, struct use_aged_request request,
                   ask_done_fn *done, uint64_t handle);
 
-/* Notes a change below the directory with this prefix. If the directory has a quota, its counter
- * gets a report within about a second. */
+/* Records a change of usage below the directory with this prefix. If the directory has a quota, the
+ * change is reported within about a second. */
 void quota_relay_add(struct core *core, struct slice prefix, const struct quota_report *change);
-/* Returns true if the directory had a quota when this node last read their list. */
+/* Returns true if the directory had a quota when this node last read the list of quotas. */
 bool quota_relay_knows(const struct core *core, struct slice prefix);
 /* Makes this node read the list of quotas again soon. */
 void quota_relay_refresh(struct core *core);
-/* Reads the list of quotas and reports the noted changes now. Calls `done` once those reports have
- * ended, never before it returns. */
+/* Reads the list of quotas and sends the pending usage reports now. Calls `done` once those reports
+ * have ended, never before it returns. */
 typedef void quota_flushed_fn(struct core *core, uint64_t handle);
 void quota_relay_flush(struct core *core, quota_flushed_fn *done, uint64_t handle);
 
-/* Calls `done` with OK once all members have reported their changes, or with another status if one
- * is dead or has not answered in time. */
+/* Calls `done` with OK once all members have reported their pending changes of quota usage, or with
+ * another status if one is dead or has not answered in time. */
 void quota_gather(struct core *core, ask_done_fn *done, uint64_t handle);
-/* Serves METHOD_GATHER. */
+/* Serves METHOD_GATHER: sends this member's pending quota usage reports, and then replies. */
 void quota_gather_handle(struct core *core, const struct rpc_request *request);
 
 #endif
