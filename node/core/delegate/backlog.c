@@ -1,4 +1,5 @@
-/* backlog: publishes the changes of all trees, one batch at a time (PROTOCOL 17).
+/* backlog: publishes the cached changes of all delegated trees, one batch at a time
+ * (protocol/delegations.md#order-of-publication).
  *
  * A batch has the newest version of each changed name. It goes out in *waves*, so that a crash or a
  * snapshot in its middle shows a sound tree:

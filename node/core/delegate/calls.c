@@ -1,4 +1,5 @@
-/* calls: the entry point of the module, and the requests and Recalls that wait in it.
+/* calls: receives the requests of a delegating mount and the Recalls of its leases, and queues
+ * those that must wait.
  *
  * A waiting call is routed again after each event of a tree or the backlog. It fails at its
  * deadline, and when the batch that it waits for meets a full disk. The deadline of an unmount

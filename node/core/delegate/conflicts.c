@@ -26,10 +26,10 @@ struct conflict {
 };
 
 struct conflicts {
-    struct list all; /* oldest first */
+    struct list all; /* the conflict files, oldest first */
     size_t count;
-    uint64_t removed; /* tells whether the oldest is still the one that is being read */
-    bool checking;    /* the timer is set, or a read is in flight */
+    uint64_t removed; /* count of removals; shows whether the oldest file changed during its read */
+    bool checking;    /* true while the timer is set, or a read is in flight */
     struct timer check;
 };
 

@@ -1,6 +1,7 @@
-/* delegate: the holder's side of delegations (PROTOCOL 17). A mount with -o delegate works below a
- * directory that it has just made without waiting for the replicas. Its node answers from a table
- * and publishes the changes in batches. The visitor's side is in ask/ask_gate.c. */
+/* delegate: the holder's side of delegations (protocol/delegations.md#guarantees). A mount with -o
+ * delegate works below a directory that it has just made without waiting for the replicas. Its node
+ * answers from a table and publishes the changes in batches. The visitor's side is in
+ * ask/ask_gate.c. */
 #ifndef TOYSTORE_CORE_DELEGATE_H
 #define TOYSTORE_CORE_DELEGATE_H
 
@@ -11,7 +12,8 @@ struct delegations;
 struct delegations *delegations_new(void);
 void delegations_free(struct delegations *all);
 
-/* Like ask_any(), for a request with REQUEST_OF_HOLDER. It may call `done` before it returns. */
+/* Like ask_any(), for a request of the mount that holds delegations (REQUEST_OF_HOLDER). It may
+ * call `done` before it returns. */
 void delegate_ask(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                   uint64_t handle);
 /* Serves a Recall. The reply for a delegated directory waits until its backlog is published. */
@@ -19,9 +21,10 @@ void delegate_handle_recall(struct core *core, const struct rpc_request *request
 /* Ends this node's delegation of the directory at `key`. Returns true if it has one. */
 bool delegate_end(struct core *core, struct slice key);
 
-/* Makes every mount of the cluster publish its backlog, and then calls `done`, never before it
- * returns. The status is STATUS_UNPUBLISHED, with a message that names the mount, if one does not
- * publish within a lease term. Only one flush may run at a time. */
+/* Makes every mount of the cluster publish the changes that it has cached under delegations, and
+ * then calls `done`, never before it returns. The status is STATUS_UNPUBLISHED, with a message that
+ * names the mount, if one does not publish within a lease term. Only one flush may run at a
+ * time. */
 void delegate_flush_all(struct core *core, ask_done_fn *done, uint64_t handle);
 
 /* Calls `each` with the path of every change that the mount has reported as done, and that is not
@@ -33,7 +36,7 @@ void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, 
 bool delegate_has_backlog(const struct core *core);
 
 /* While an unmount waits for the backlog, returns when the backlog last made progress; else 0. No
- * delegation begins during that wait, so the progress ends. */
+ * delegation begins during that wait, so the backlog is finite. */
 uint64_t delegate_unmount_progress_us(const struct core *core);
 
 struct status_report;

@@ -1,4 +1,5 @@
-/* escape: keeps the keys of a delegated tree unknown to other members (PROTOCOL 17).
+/* escape: keeps the keys of a delegated tree unknown to other members
+ * (protocol/delegations.md#rules).
  *
  * A visitor finds a tree through the flagged record. But forwarding pointers, file records and
  * location records also contain keys, and a mount that follows one reads no directory on the way.

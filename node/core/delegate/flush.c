@@ -1,4 +1,5 @@
-/* flush: makes every mount publish its backlog before a snapshot is taken (PROTOCOL 17).
+/* flush: makes every mount publish its delegated changes (its *backlog*) before a snapshot is taken
+ * (protocol/delegations.md#snapshots).
  *
  * It lists the registrations, and sends each mount a Recall that is answered once the backlog is
  * published. A mount that does not answer within a lease term fails the flush, unless it has ended
@@ -15,15 +16,15 @@ enum { FLUSH_PAGE = 256, FLUSH_PAUSE_MS = 100, ID_TEXT_SIZE = 16 };
 
 struct delegator {
     node_id id;
-    struct toystore_op op; /* of its registration */
+    struct toystore_op op; /* version of the mount's entry in KEY_DELEGATORS */
     int64_t renewed_ns;
-    bool lacks_space; /* it has answered that a full disk refuses its backlog */
+    bool lacks_space; /* true if the mount has answered that a full disk refuses its changes */
 };
 
 struct flush {
     ask_done_fn *done;
     uint64_t done_handle;
-    uint64_t after; /* the cookie of the next page; 0 after the last one */
+    uint64_t after; /* listing cookie for the next page of mounts; 0 after the last page */
     uint64_t deadline_us;
     struct delegator pending[FLUSH_PAGE];
     size_t count;

@@ -1,6 +1,6 @@
 /* publication: puts one name's version at the replicas, conditional on the version that this mount
- * has published there before (PROTOCOL 17). It is repeated until it has succeeded or met a full
- * disk, because the mount has already reported the change as done.
+ * has published there before (protocol/delegations.md#steps). It is repeated until it has succeeded
+ * or met a full disk, because the mount has already reported the change as done.
  *
  * The condition fails only if the holder was late and a visitor has changed the name. The visitor's
  * version then stays, and the holder's becomes a conflict file. A late delete is dropped.

@@ -1,6 +1,7 @@
 /* registration: this mount's entry in KEY_DELEGATORS, through which a snapshot and `toystore
- * status` find it (PROTOCOL 17). The table answers only while the entry is fresh. The entry is
- * deleted soon after the last delegation, so that a mount that is merely asleep fails no backup. */
+ * status` find it (protocol/delegations.md#snapshots). The table answers only while the entry is
+ * fresh. The entry is deleted soon after the last delegation, so that a mount that is merely asleep
+ * fails no backup. */
 #include "core/delegate/delegate_priv.h"
 
 #include <stdio.h>

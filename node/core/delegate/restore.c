@@ -1,6 +1,7 @@
 /* restore: after a late batch, recreates the directories that a visitor has removed meanwhile
- * (PROTOCOL 17). The visitor saw them without the backlog, whose files would otherwise be
- * unreachable. This is the check that any mount makes after it has created a name (PROTOCOL 11).
+ * (protocol/delegations.md#late-batches). The visitor saw them without the backlog, whose files
+ * would otherwise be unreachable. This is the check that any mount makes after it has created a
+ * name (protocol/directory-rename.md#removed-parents).
  *
  * Directories are checked one at a time. A missing one returns as NAME.conflict-..., and then its
  * parent is checked. A failed step is repeated from the start. */
@@ -16,9 +17,10 @@ enum { INTENT_READS_MAX = 15 }; /* a rename that takes longer has left the direc
 struct restore {
     struct operation op;
     struct held_dir *dir;
-    struct blob *key; /* where the directory is expected, or is being recreated */
+    struct blob *key; /* key at which the directory is expected, or is being recreated */
     bool key_is_taken;
-    struct toystore_op location; /* the version of its location record; zero: there is none */
+    /* Version of the directory's location record; zero: there is none. */
+    struct toystore_op location;
     unsigned intent_reads;
     struct timer pause;
 };

@@ -1,5 +1,5 @@
-/* route: decides whether the table answers a request of a delegating mount, whether it goes to the
- * replicas, or what it must wait for (PROTOCOL 17). */
+/* route: decides whether a request of a delegating mount is answered from the local table, goes to
+ * the replicas, or must wait (protocol/delegations.md#steps). */
 #include "core/delegate/delegate_priv.h"
 #include "core/lease/key_cache.h"
 

@@ -1,5 +1,6 @@
-/* table: the directories and names below delegated directories. A delegated directory starts empty
- * and only this mount changes it, so a name that is not in the table does not exist. */
+/* table: the local cache of the directories and names below delegated directories. A delegated
+ * directory starts empty and only this mount changes it, so a name that is not in the table does
+ * not exist. */
 #include "core/delegate/delegate_priv.h"
 
 #include <stdio.h>

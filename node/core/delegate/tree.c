@@ -1,5 +1,5 @@
 /* tree: the life of one delegation: its mkdir, its lease, the holder's own puts of the top record,
- * and its end (PROTOCOL 17).
+ * and its end (protocol/delegations.md#steps).
  *
  * The table answers only under a lease on a version of the top record that has the flag. Such a
  * lease proves that no visitor has entered, because the flag is never set again. A tree ends when
