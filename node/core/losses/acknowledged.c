@@ -14,10 +14,10 @@
 
 struct acknowledged {
     struct buf list;
-    uint64_t ended_us; /* of the last exchange; 0: there was none */
+    uint64_t ended_us; /* when the last read and update of the list ended; 0: never */
 
     /* The running exchange. */
-    acknowledged_done_fn *done; /* NULL: there is none */
+    acknowledged_done_fn *done; /* callback of the running exchange; NULL: none is running */
     struct buf reported, ended, next;
     bool has_changed;
 };

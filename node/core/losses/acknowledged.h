@@ -1,5 +1,6 @@
-/* acknowledged: this node's copy of the list of acknowledged lost parts (rules/lost_parts.h), and
- * its changes to that list (PROTOCOL 18). Such a part no longer counts as missing. */
+/* acknowledged: this node's copy of the list of lost chunks and records that an administrator has
+ * acknowledged (rules/lost_parts.h), and its changes to that list
+ * (protocol/losses.md#acknowledged-losses). Such a part no longer counts as missing. */
 #ifndef TOYSTORE_CORE_LOSSES_ACKNOWLEDGED_H
 #define TOYSTORE_CORE_LOSSES_ACKNOWLEDGED_H
 

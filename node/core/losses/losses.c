@@ -30,15 +30,17 @@ struct record_read {
 };
 
 struct losses {
-    bool is_held; /* see losses_hold() */
+    bool is_held; /* true while delivery is paused; see losses_hold() */
     struct loss_list pending;
-    struct loss_list sent; /* `pending` when the running put was made */
-    uint64_t made;         /* losses of this process, for their ids */
+    struct loss_list sent; /* copy of `pending` as of the running put */
+    uint64_t made;         /* number of losses that this process has created, for their ids */
     uint64_t of_mount;
     struct outbox outbox;
 
     struct loss_list recorded;
-    uint64_t reads_begun, recorded_serial; /* 0: `recorded` is unknown */
+    /* Reads of the record begun so far, and the number of the one that set `recorded` (0: not read
+     * yet). */
+    uint64_t reads_begun, recorded_serial;
     uint64_t refreshed_us;
     struct timer refresh;
     struct pool reads;
