@@ -1,4 +1,5 @@
-/* admin_log: the changes that wait at this node, and the commands that announce them.
+/* admin_log: queues this node's entries for the cluster's log of administrative changes, and serves
+ * the commands that announce them. An entry is in one of these states:
  *
  *   ANNOUNCED  A command is making the change. If the command or this node ends now, the change
  *              becomes PENDING with an unknown outcome.
@@ -17,11 +18,11 @@ enum { GATHER_MS = 1, AGAIN_MS = 10, RETRY_MS = 500, WAIT_MAX_MS = 10000 };
 struct change {
     struct list link;
     enum { CHANGE_ANNOUNCED, CHANGE_PENDING, CHANGE_SENT } state;
-    struct admin_entry entry; /* borrows from `bytes` */
+    struct admin_entry entry; /* the log entry; its slices point into `bytes` */
     struct buf bytes;
-    uint64_t conn; /* of the command that has announced it */
+    uint64_t conn; /* connection of the command that announced the change */
     bool is_awaited;
-    struct rpc_origin waiter; /* gets its reply after the delivery, or at `timeout` */
+    struct rpc_origin waiter; /* Log request to answer after the delivery, or at `timeout` */
     struct timer timeout;
 };
 
