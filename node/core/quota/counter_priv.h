@@ -12,10 +12,10 @@
 
 /* The inputs for scheduling a quota's next recount. They are stored, so times are cluster time. */
 struct count_history {
-    uint64_t counted_us; /* when the last count ended */
-    uint64_t cost_us;    /* how long it took */
-    uint64_t used_us;    /* of a writer's first report since then; 0: none */
-    bool is_outdated;    /* a change is neither in that count nor in a report */
+    uint64_t counted_us; /* when the last full count of the directory ended */
+    uint64_t cost_us;    /* duration of the last full count */
+    uint64_t used_us;    /* time of the first writer's report after the last count; 0: none */
+    bool is_outdated;    /* true if usage has changed, unreported, since the last count began */
 };
 
 struct counter {
@@ -24,37 +24,40 @@ struct counter {
     uint64_t limits[QUOTA_KINDS];
     struct quota_use use;
     struct count_history history;
-    uint64_t asked_us;   /* the last request */
-    uint64_t changed_us; /* the last report with a change, or else the counter's creation */
-    struct buf waiting;  /* requests that wait for a read of the record (counter.c) */
+    uint64_t asked_us;   /* time of the last request for this quota */
+    uint64_t changed_us; /* time of the last reported change, or else of the counter's creation */
+    struct buf waiting;  /* requests that wait for the stored usage to be read (counter.c) */
 
     struct {
-        uint64_t handle;   /* of the running count */
-        uint64_t began_us; /* that one, or else the last */
-        uint64_t retry_us; /* after a failure */
-        bool is_outdated;  /* a change that is in no report has followed its beginning */
-        char problem[200]; /* why the last one failed, or "" */
+        uint64_t handle;   /* handle of the running recount of the directory */
+        uint64_t began_us; /* start of the running recount, or else of the last one */
+        uint64_t retry_us; /* earliest time for a recount after a failed one */
+        bool is_outdated;  /* true if usage changed, unreported, after this recount began */
+        char problem[200]; /* why the last recount failed, or "" */
     } count;
 
     struct {
         enum { RECORD_IDLE, RECORD_READING, RECORD_STORING } state;
-        bool is_loaded;              /* a read has succeeded */
-        bool is_corrupt;             /* so no put can match its version */
-        bool has_new_count;          /* no put has tried to store the last count */
-        struct toystore_op version;  /* zero: there is no record */
-        struct quota_record value;   /* of that version */
-        struct quota_record storing; /* in RECORD_STORING */
-        uint64_t trusted_until_us;   /* from then on, another counter may have changed it */
-        uint64_t store_us;           /* no put starts earlier */
+        bool is_loaded; /* true once the stored usage has been read */
+        /* True if the stored usage is unreadable or in conflict, so that no put can match its
+         * version. */
+        bool is_corrupt;
+        bool has_new_count;          /* true if no put has yet tried to store the last recount */
+        struct toystore_op version;  /* version of the stored usage; zero: none is stored */
+        struct quota_record value;   /* the stored usage, as of `version` */
+        struct quota_record storing; /* usage that is being written, in state RECORD_STORING */
+        /* From this time, another node may have changed the stored usage. */
+        uint64_t trusted_until_us;
+        uint64_t store_us; /* earliest time for the next put of the usage */
     } record;
 };
 
 /* One pass over all quotas (quota_round.c). */
 struct quota_round {
     struct timer timer;
-    bool has_succeeded; /* since this node started */
-    struct map records; /* the keys of stored usages that are in no quota so far */
-    struct blob *list;  /* the quotas, of which `cursor` has the unvisited ones */
+    bool has_succeeded; /* true if a round has succeeded since this node started */
+    struct map records; /* keys of stored usages that match no quota so far, to be deleted */
+    struct blob *list;  /* encoded list of quotas; `cursor` is at the first unvisited one */
     struct cursor cursor;
     bool has_failures;
 };
@@ -66,9 +69,10 @@ struct counters {
     struct map by_key;
     struct timer tick;
     bool is_ticking;
-    unsigned counting; /* the counters with a running count */
+    unsigned counting; /* number of quotas with a running recount */
     struct quota_round round;
-    struct op_id applied[APPLIED_REPORTS]; /* a ring of the ids of the last reports */
+    /* Ring of the latest usage reports' ids, to detect duplicates. */
+    struct op_id applied[APPLIED_REPORTS];
     size_t applied_next;
 };
 

@@ -1,5 +1,5 @@
-/* counter_report: the quotas that are used up, for the verdict. The round over all quotas keeps a
- * counter of each in memory, so this needs no request. */
+/* counter_report: lists the quotas that are used up, for the cluster's health verdict. The round
+ * over all quotas keeps a counter of each in memory, so this needs no request. */
 #include "core/quota/counter_priv.h"
 #include "wire/reports.h"
 
