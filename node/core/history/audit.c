@@ -1,4 +1,5 @@
-/* audit: a storage node audits its partitions up to its fence (PROTOCOL 12).
+/* audit: a storage node compares its partitions with their other replicas, up to the snapshot time
+ * that it has fenced (protocol/snapshot-sealing.md#audit).
  *
  * A *pass* takes each partition through these states:
  *   IDLE       no pass works on it; the next Audit request starts one
@@ -24,8 +25,8 @@ struct audit_call {
     struct rpc_origin origin;
     uint64_t at_us;
     struct timer timer;
-    struct audit_obstacle_reply
-        reply; /* done.data is set once the reply only waits for its commit */
+    /* The reply; done.data is set once it only waits for its commit. */
+    struct audit_obstacle_reply reply;
     uint8_t done[PARTITIONS_MAX];
 };
 

@@ -1,4 +1,5 @@
-/* audit_compare: how an audit compares a partition with its other replicas (PROTOCOL 12).
+/* audit_compare: how an audit compares a partition with its other replicas
+ * (protocol/snapshot-sealing.md#audit).
  *
  * One AuditRoots request per peer carries the fence and the Merkle roots of all shared partitions.
  * Where too few roots are equal, the trees are compared. A key whose two records may differ up to
@@ -20,7 +21,7 @@ struct audit_key {
     uint64_t sync;
     uint32_t partition;
     struct slice theirs;
-    struct blob *records; /* contains `theirs` */
+    struct blob *records; /* buffer that `theirs`, the peer's record, points into */
     bool agrees;
 };
 

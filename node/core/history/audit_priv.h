@@ -1,6 +1,6 @@
-/* audit_priv: what the files of the audit share (PROTOCOL 12). Before a snapshot is listed, a
- * majority of every partition's replicas makes sure that it has exactly the puts that the snapshot
- * shows. */
+/* audit_priv: the state shared by the files of the snapshot audit
+ * (protocol/snapshot-sealing.md#audit). Before a snapshot is listed, a majority of every
+ * partition's replicas makes sure that it has exactly the puts that the snapshot shows. */
 #ifndef TOYSTORE_CORE_AUDIT_PRIV_H
 #define TOYSTORE_CORE_AUDIT_PRIV_H
 
@@ -10,79 +10,86 @@
 
 enum { AUDIT_SYNCS_MAX = 32, AUDIT_TIMEOUT_MS = 2000, SETTLER_ROUNDS_MAX = 16 };
 
-/* A byte of the reply to AuditRoots. */
+/* A peer's state for one partition, as one byte of its reply to AuditRoots. */
 enum audit_peer {
-    AUDIT_PEER_UNFIT,  /* no replica, or recovering */
-    AUDIT_PEER_BEHIND, /* has another root, and is catching up */
+    AUDIT_PEER_UNFIT,  /* the peer is not a replica of the partition, or is recovering */
+    AUDIT_PEER_BEHIND, /* the peer has another Merkle root, and is catching up */
     AUDIT_PEER_DIFFERS,
     AUDIT_PEER_EQUAL,
-    AUDIT_PEER_COPYING /* has another root, and audited_is_copying(); before protocol 8: BEHIND */
+    /* The peer has another Merkle root, and may lack most of the partition (audited_is_copying());
+     * sent as BEHIND before protocol version 8. */
+    AUDIT_PEER_COPYING
 };
 
-/* The states of a partition. audit.c has their table. */
+/* The states of a partition during an audit. audit.c has the state table. */
 enum audit_state { AUDIT_IDLE, AUDIT_PROBED, AUDIT_COMPARING, AUDIT_COMPARED, AUDIT_FINISHED };
 
-/* One partition in a pass. The masks are over its electorate. */
+/* The audit of one partition. The masks are over the partition's replicas. */
 struct audit_partition {
-    struct operation operation; /* its handle is the number of the partition */
+    struct operation operation; /* state machine; its handle is the partition number */
     struct view view;
-    uint32_t fenced;   /* have the fence, and the same layouts */
-    uint32_t behind;   /* of these, the ones that are catching up */
-    uint32_t copying;  /* of these, the ones that may lack most of the partition */
-    uint32_t compared; /* of these, the ones that have nothing that this node lacks */
-    uint32_t tried;    /* a comparison of the trees has begun */
-    uint64_t sync;     /* the running comparison */
-    bool is_long;      /* that comparison involves a replica in `copying` */
-    bool is_learner;   /* see audited_is_learner() */
-    bool failed;       /* a key of the running comparison could not be settled */
+    uint32_t fenced; /* replicas that have fenced the snapshot time, and have this node's layouts */
+    uint32_t behind; /* replicas in `fenced` that are catching up */
+    uint32_t copying;  /* replicas in `fenced` that may lack most of the partition */
+    uint32_t compared; /* replicas in `fenced` that have nothing that this node lacks */
+    uint32_t tried;    /* replicas with which a Merkle tree comparison has begun */
+    uint64_t sync;     /* handle of the running Merkle tree comparison */
+    bool is_long;      /* true if the running comparison is with a replica in `copying` */
+    bool is_learner;   /* true if the partition is moving to this node, which has not caught up */
+    bool failed;       /* true if a key of the running comparison could not be settled */
 };
 
 struct audit {
     /* audit.c */
-    uint64_t target_us; /* of the running pass; 0: none runs */
-    uint64_t pass;      /* counts the passes */
+    uint64_t target_us; /* snapshot time up to which the running pass audits; 0: none runs */
+    uint64_t pass;      /* number of audit passes begun */
     bool urgent;
     struct audit_partition *partitions;
-    size_t probes, syncs; /* under way */
+    size_t probes, syncs; /* AuditRoots requests and Merkle tree comparisons in progress */
     struct timer step;
     struct pool calls;
 
     /* audit_compare.c */
     struct pool keys;
-    struct obstacle failure; /* of the last probe or comparison that has failed */
-    uint64_t failed_us;      /* monotonic */
+    struct obstacle failure; /* cause of the last failed AuditRoots request or tree comparison */
+    uint64_t failed_us;      /* monotonic time of `failure` */
 
     /* audit_round.c */
     struct pool rounds;
-    uint64_t covered_us;      /* the newest time that a round of this node has found audited */
-    struct obstacle obstacle; /* see audit_obstacle() */
+    uint64_t covered_us; /* newest snapshot time that a round of this node has found audited */
+    /* Why too few replicas had finished at the last poll; see audit_obstacle(). */
+    struct obstacle obstacle;
 
     /* settler.c */
     struct settler_round {
-        struct blob *key; /* NULL: the slot is free */
+        struct blob *key; /* key that a Paxos round is settling; NULL: the slot is free */
         uint64_t accepts;
     } settling[SETTLER_ROUNDS_MAX];
-    uint64_t hurry_until_us;  /* monotonic: until then, sloppy puts are admitted without delay */
-    uint64_t paused_until_us; /* monotonic: a round has failed */
-    uint64_t stuck_at_us; /* monotonic: from then on, minutes wait for no admission; 0: none due */
+    uint64_t hurry_until_us;  /* monotonic time until which sloppy puts are settled without delay */
+    uint64_t paused_until_us; /* monotonic time until which settling pauses, after a failed round */
+    /* Monotonic time from which automatic snapshots stop waiting for unsettled sloppy puts; 0:
+     * there are none. */
+    uint64_t stuck_at_us;
     struct timer settle;
 };
 
 /* ---- audit.c ---- */
-/* Lets the running pass go on, from outside the caller. */
+/* Schedules the running audit pass to continue after the caller has returned. */
 void audit_wake(struct core *core);
-/* Takes the sender's fence. Returns false if the request is answered, or waits for its layouts. */
+/* Admits an audit request, and adopts the snapshot fence that it carries. Returns false if the
+ * request has been answered already, or must wait until this node knows the sender's layouts. */
 bool audit_admit(struct core *core, const struct rpc_request *request, const struct view *view);
 
 /* ---- audit_compare.c ---- */
 void audit_compare_init(struct audit *audit);
 void audit_compare_free(struct audit *audit);
-/* Sends the roots of the partitions that are not compared yet to the replicas that have not
- * answered for them. */
+/* Sends the Merkle roots of the partitions that still need a comparison to the replicas that have
+ * not answered for them. */
 void audit_probe(struct core *core);
-/* Compares the partition with one more replica. Returns false if there is none to compare with. */
+/* Starts to compare the Merkle tree of partition `number` with one more replica. Returns false if
+ * no replica is left. */
 bool audit_compare(struct core *core, uint32_t number, const struct electorate *electorate);
-/* Returns what this node's own audit is waiting for. */
+/* Returns the reason why this node's own audit has not finished. */
 struct obstacle audit_own_obstacle(const struct core *core);
 /* Ends the partition's running comparison without a result. */
 void audit_compare_cancel(struct core *core, uint32_t number);
@@ -92,7 +99,8 @@ bool audit_needs_copying(const struct core *core, const struct audit_partition *
 
 /* ---- audit_round.c ---- */
 void audit_rounds_init(struct audit *audit);
-/* Returns true if the answer has a byte for each partition, under this node's layouts. */
+/* Decodes a reply to Audit into *ret. Returns true if it has a state for each partition, under this
+ * node's layouts. */
 bool audit_reply_take(struct core *core, const struct rpc_answer *answer, node_id from,
                       struct audit_reply *ret);
 /* Returns why audit_reply_take() has returned false. */

@@ -1,6 +1,6 @@
 /* audit_round: the node that seals a snapshot asks all storage nodes for their audits, and repeats
- * the question until a majority of every partition is done (PROTOCOL 12). It gives up when no node
- * has been working for IDLE_MS; the snapshot is then not listed. */
+ * the question until a majority of every partition is done (protocol/snapshot-sealing.md#audit). It
+ * gives up when no node has been working for IDLE_MS; the snapshot is then not listed. */
 #include "core/history/audit_priv.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
@@ -21,7 +21,8 @@ struct audit_round {
     uint64_t at_us;
     members_done_fn *done;
     uint64_t done_handle;
-    uint64_t began_us, worked_us; /* monotonic */
+    /* Monotonic times of the start, and when a node was last working. */
+    uint64_t began_us, worked_us;
     bool urgent;
     struct timer pause;
 };
@@ -78,8 +79,9 @@ bool audit_is_delayed(const struct core *core, struct obstacle *ret_obstacle)
 struct auditor {
     node_id id;
     bool busy;
-    struct slice done;        /* empty if the answer is of no use */
-    struct obstacle obstacle; /* for the partitions that it has not audited */
+    /* The node's audit state for each partition; empty if its answer is unusable. */
+    struct slice done;
+    struct obstacle obstacle; /* why the node has not audited its remaining partitions */
 };
 
 static struct auditor auditor_of(struct core *core, const struct rpc_answer *answer)

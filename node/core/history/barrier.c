@@ -1,5 +1,6 @@
-/* barrier: makes the contents of a sealed snapshot durable before it is listed (PROTOCOL 12,
- * "Durability"). This is the side of the node that takes the snapshot.
+/* barrier: makes the contents of a sealed snapshot durable before it is listed
+ * (protocol/snapshot-durability.md#the-barrier). This is the side of the node that takes the
+ * snapshot.
  *
  * Normal path: every storage node flushes its disks and reports that it is intact. Each write is
  * then durable on the nodes that acknowledged it.
@@ -17,9 +18,11 @@ enum progress { UNASKED, OPEN, SUCCEEDED, FAILED, SILENT, RECOVERING };
 
 struct barrier_node {
     node_id id;
-    enum progress flush, verify; /* a flush succeeds only if the node is intact */
-    struct journal_mark mark;    /* of its flush; ms 0: none */
-    struct obstacle obstacle;    /* why it has not verified */
+    /* Progress of the node's flush, which succeeds only if it has lost no write, and of its journal
+     * verification. */
+    enum progress flush, verify;
+    struct journal_mark mark; /* the node's journal position at its flush; ms 0: none */
+    struct obstacle obstacle; /* why the node has not verified its journal */
 };
 
 struct barrier {

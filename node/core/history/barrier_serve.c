@@ -1,4 +1,5 @@
-/* barrier_serve: a storage node's part in making a snapshot durable (PROTOCOL 12, "Durability").
+/* barrier_serve: a storage node's part in making a snapshot durable
+ * (protocol/snapshot-durability.md#the-barrier).
  *
  * A flush fsyncs the bodies and then the store. It succeeds only if the node is *intact* before and
  * after that: it still has every write that it has acknowledged. Verifying is in verify.c. */

@@ -1,5 +1,5 @@
 /* deferred: before a snapshot is taken, every member publishes the changes that it has acknowledged
- * but put off, such as directory times (PROTOCOL 12, "Deferred changes").
+ * but put off, such as directory times (protocol/snapshot-sealing.md#deferred-changes).
  *
  * Normal path: one Publish request goes to each live member, whose file layer answers it.
  * A member whose puts are slow answers BUSY in time, and is then asked once more with a longer

@@ -1,5 +1,5 @@
 /* gaps: marks the snapshots that lack a version of some key, so that `history` and `status` name
- * them on every node (PROTOCOL 12).
+ * them on every node (protocol/snapshots.md#gaps).
  *
  * A replica knows of a gap from its notes of retained versions, and any node from a read that has
  * failed. A loss of unknown keys concerns every snapshot. The mark is part of the settings, and

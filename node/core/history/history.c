@@ -1,4 +1,5 @@
-/* history: the life cycle of the module, its periodic work, and the dispatch of requests. */
+/* history: the life cycle of the snapshot module, its periodic work, and the dispatch of
+ * requests. */
 #include "core/coord/quorum_call.h"
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"

@@ -1,6 +1,7 @@
-/* history: snapshots (PROTOCOL 12). This folder reads and changes the cluster's history settings,
- * seals minutes, takes and holds snapshots, checks reads of them, and expires them. The versions
- * themselves are kept by the replicas: see rules/old_versions.h and core/replica/retained.h. */
+/* history: snapshots (protocol/snapshots.md#definition). This folder reads and changes the
+ * cluster's history settings, seals the automatic snapshots, takes and holds snapshots, checks
+ * reads of them, and expires them. The versions themselves are kept by the replicas: see
+ * rules/old_versions.h and core/replica/retained.h. */
 #ifndef TOYSTORE_CORE_HISTORY_H
 #define TOYSTORE_CORE_HISTORY_H
 
@@ -32,7 +33,7 @@ void history_ask(struct core *core, const struct toystore_request *request, uint
 /* Serves METHOD_SEAL: confirms, cancels or fences a snapshot time, or rereads the settings, and
  * replies. */
 void history_handle_seal(struct core *core, const struct rpc_request *request);
-/* Serves METHOD_PUBLISH: has this process publish the changes that it has deferred. */
+/* Serves METHOD_PUBLISH: makes this process publish the changes that it has deferred. */
 void history_handle_publish(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_BARRIER: flushes this node's disks, or verifies or releases its journal. */
 void history_handle_barrier(struct core *core, const struct rpc_request *request);
@@ -50,17 +51,19 @@ void history_moments(struct core *core, struct buf *out);
 bool history_describe_named_space(const struct core *core, char *ret, size_t size);
 struct warning_line;
 bool history_describe_expiry(const struct core *core, struct warning_line *ret);
-/* The same for the snapshots that have lost versions, unless that has been acknowledged. */
+/* Writes a health warning about the snapshots that have lost versions. Returns false if there are
+ * none, or if the loss has been acknowledged. */
 bool history_describe_gaps(const struct core *core, struct warning_line *ret);
-/* The same for an automatic snapshot that is overdue, with the observed cause and its remedy. */
+/* Writes a health warning about an overdue automatic snapshot, with the observed cause and its
+ * remedy. Returns false if none is overdue. */
 bool history_describe_overdue(const struct core *core, struct warning_line *ret);
 
-/* Any snapshot may have changed, because replicas have lost or merged versions of unknown keys.
- * Marks all that are listed as having gaps, once the settings can be written, even after a restart.
- * The losses `outdated` and `accepted` need no call. */
+/* Marks all listed snapshots as having gaps, once the settings can be written, even after a
+ * restart. Call it when replicas have lost or merged versions of unknown keys, so that any snapshot
+ * may have changed. The losses `outdated` and `accepted` need no call. */
 void history_doubt_snapshots(struct core *core);
 
-/* Records the free space and the absent disks, which decide about early expiry. */
+/* Records the free space and the absent disks, which decide whether snapshots must expire early. */
 void history_on_disk_report(struct core *core, const struct body_report *report);
 
 #endif

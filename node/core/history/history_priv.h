@@ -1,4 +1,4 @@
-/* history_priv: what the files of this folder share. */
+/* history_priv: types and functions shared by the files of the snapshot module. */
 #ifndef TOYSTORE_CORE_HISTORY_PRIV_H
 #define TOYSTORE_CORE_HISTORY_PRIV_H
 
@@ -21,31 +21,41 @@
 
 typedef void history_done_fn(struct core *core, uint64_t handle, enum toystore_status status);
 
-/* A time that this node keeps versions for, although its settings do not list it yet. */
+/* The time of an upcoming snapshot, for which this node keeps versions although its settings do not
+ * list it yet. */
 struct confirmed_time {
     uint64_t at_us;
-    uint64_t expires_us; /* monotonic; only while it is not fenced */
-    uint64_t fenced_at;  /* the number of the last read that began before the fence; 0: not yet */
+    uint64_t expires_us; /* monotonic time at which the entry expires, unless it is fenced first */
+    uint64_t fenced_at; /* number of the last settings read begun before the fence; 0: not fenced */
 };
 
 struct settings_cache {
     struct history_settings settings;
-    struct toystore_op version;         /* zero: the cluster has no record */
-    uint64_t reads;                     /* counts the reads that have begun, from 1 */
-    uint64_t loaded_by;                 /* the read that brought `settings`; 0: none yet */
-    uint64_t asked_us, loaded_asked_us; /* monotonic: when the last read and that one began */
-    uint64_t joined_at;                 /* `reads` when this node last entered a layout */
-    uint64_t off_until_us;              /* monotonic; 0: the plan does not rely on "off" */
-    uint64_t asked_clock_us;            /* the logical clock that the last read has carried */
-    uint64_t horizon_us;                /* of `settings`; see struct retention */
-    bool asked_for_horizon;             /* the last read has advanced the clock first */
+    struct toystore_op version; /* version of the cached settings; zero: the cluster has none */
+    uint64_t reads;             /* number of reads of the settings that have begun */
+    uint64_t loaded_by; /* number of the read that returned `settings`, from 1; 0: none yet */
+    /* Monotonic start times of the last read, and of the read that returned `settings`. */
+    uint64_t asked_us, loaded_asked_us;
+    uint64_t joined_at; /* value of `reads` when this node last entered a layout */
+    /* Monotonic time until which this node may trust the setting "history is off"; 0: it does not
+     * rely on that setting. */
+    uint64_t off_until_us;
+    uint64_t asked_clock_us; /* logical clock value that the last read sent to the replicas */
+    /* Logical time after which any full second may be a snapshot that `settings` lack; see struct
+     * retention. */
+    uint64_t horizon_us;
+    /* True if the last read advanced the logical clock first, to move `horizon_us` ahead. */
+    bool asked_for_horizon;
     bool reading;
-    enum toystore_status status; /* of the last read */
-    bool founds;                 /* this node has yet to write the first settings */
+    enum toystore_status status; /* outcome of the last read of the settings */
+    /* True if this node created the cluster, and has yet to write the first settings. */
+    bool founds;
     struct list waiting, next;
     struct confirmed_time confirmed[RETENTION_CONFIRMED_MAX];
     size_t confirmed_count;
-    uint64_t aged_us, aged_stored_us; /* see struct history_clocks */
+    /* Clock for snapshot expiry, which follows a forward jump only slowly, and its last stored
+     * value. */
+    uint64_t aged_us, aged_stored_us;
 };
 
 void settings_cache_init(struct settings_cache *cache);
@@ -55,14 +65,15 @@ void settings_cache_free(struct settings_cache *cache);
 void settings_refresh(struct core *core, history_done_fn *done, uint64_t handle);
 /* Returns the settings as last read, with their snapshots; NULL if they have never been read. */
 const struct history_settings *settings_current(struct core *core);
-/* Returns true if no member has told this node of newer settings. */
+/* Returns true if no member has reported newer snapshot settings than the cached ones. */
 bool settings_are_newest(const struct core *core);
 /* Returns true if the plan's horizon should stay ahead of the clock, because this node has recent
  * writes that may be replaced soon. Older versions are kept for a minute's snapshot anyway. */
 bool settings_need_horizon(const struct core *core);
-/* Rebuilds core->retention from the cache. */
+/* Rebuilds core->retention, which decides which old versions are kept, from the cached settings. */
 void settings_plan(struct core *core);
-/* Keeps the plan right as time passes, and renews the horizon at the first write after a pause. */
+/* Rebuilds the retention plan when a time that it relies on has passed, and renews its horizon at
+ * the first write after a pause. */
 void settings_on_step(struct core *core);
 /* Stores `settings`, on the condition that the stored version is still the cached one. */
 void settings_put(struct core *core, const struct history_settings *settings, ask_done_fn *done,
@@ -70,7 +81,8 @@ void settings_put(struct core *core, const struct history_settings *settings, as
 
 /* ---- settings_update.c ---- */
 
-/* Changes the settings, or returns false to leave them. Runs again after a conflict. */
+/* Edits the snapshot settings in place, or returns false to leave them unchanged. It is called
+ * again after a conflict. */
 typedef bool settings_edit_fn(struct core *core, uint64_t handle,
                               struct history_settings *settings);
 
@@ -80,8 +92,8 @@ struct settings_updates {
     struct history_settings draft;
 };
 
-/* Reads, edits and writes the settings, one update at a time, then reads them again and tells the
- * storage nodes. `done` gets OK also if the edit changed nothing. */
+/* Reads, edits and writes the settings, one update at a time, then reads them again and notifies
+ * the storage nodes. `done` gets OK also if the edit changed nothing. */
 void settings_update(struct core *core, settings_edit_fn *edit, history_done_fn *done,
                      uint64_t handle);
 void settings_updates_free(struct settings_updates *updates);
@@ -89,21 +101,24 @@ void settings_updates_free(struct settings_updates *updates);
 /* ---- seal.c: the steps that go to all storage nodes ---- */
 
 struct seal_outcome {
-    size_t asked, done;       /* nodes; `done` have answered OK */
-    size_t too_late;          /* nodes that have refused a SEAL_CONFIRM */
-    struct obstacle absent;   /* a node that has given no usable answer; member 0: none */
-    struct obstacle unfenced; /* why `fenced` is false */
-    node_id clock_ahead;      /* one whose wall clock is over 5 s ahead of the cluster's, or 0 */
-    uint64_t highest_us;      /* the highest stamp in the replies */
-    uint32_t layout;          /* the newest in the replies */
-    bool fenced; /* every write quorum has a node among `done`, with no sloppy put left */
+    size_t asked, done;       /* numbers of nodes that were asked, and that answered OK */
+    size_t too_late;          /* number of nodes that refused a SEAL_CONFIRM as too late */
+    struct obstacle absent;   /* a node that gave no usable answer, and why; member 0: none */
+    struct obstacle unfenced; /* reason why `fenced` is false */
+    node_id clock_ahead;      /* a node whose wall clock is over 5 s ahead of the cluster's, or 0 */
+    uint64_t highest_us;      /* highest logical timestamp in the replies */
+    uint32_t layout;          /* newest layout number in the replies */
+    /* True if every write quorum includes a node that answered OK, and no sloppy put is
+     * undelivered. */
+    bool fenced;
 };
 
 /* Returns the storage nodes of the live layouts, at least one. The caller frees the array. */
 node_id *seal_members(struct core *core, bool reachable, size_t *ret_count);
 void seal_send(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
                uint64_t handle);
-/* Like seal_send(), but a fence is preceded by its audit: see audit_covers(). */
+/* Sends the Seal `step` to all storage nodes like seal_send(), but runs the audit before a fence;
+ * see audit_covers(). */
 void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
                 uint64_t handle);
 struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers,
@@ -114,7 +129,7 @@ bool seal_blocks_every_quorum(const struct core *core, const node_id *nodes, siz
 
 /* ---- barrier.c, barrier_serve.c: making a sealed snapshot durable ---- */
 
-/* `failure` is NULL if the snapshot is durable. */
+/* Receives the result of barrier_begin(). `failure` is NULL if the snapshot is durable. */
 typedef void barrier_done_fn(struct core *core, uint64_t at_us, const struct obstacle *failure);
 
 void barriers_init(struct pool *barriers);
@@ -125,7 +140,7 @@ void barrier_begin(struct core *core, uint64_t at_us, barrier_done_fn *done);
 /* Returns the nodes that may have acknowledged a recent write: those of the live layouts, and
  * former ones that are still running. The caller frees the array. */
 node_id *barrier_members(const struct core *core, size_t *ret_count);
-/* Answers a Barrier request, and frees `call`. */
+/* Answers a Barrier request (which makes a snapshot durable) with `status`, and frees `call`. */
 void barrier_answer(struct core *core, struct history_call *call, enum toystore_status status,
                     struct obstacle obstacle);
 
@@ -135,17 +150,21 @@ struct history_call {
     pool_handle handle;
     ask_done_fn *done;
     uint64_t done_handle;
-    struct rpc_origin origin; /* of a Seal or Report request */
+    struct rpc_origin origin; /* sender of the RPC request, if the call serves one */
     struct arena arena;
-    struct toystore_request request; /* of a read; a copy */
+    struct toystore_request request; /* for a snapshot read, a copy of the get or list request */
     struct timer timer;
-    uint64_t time_us, at_us;    /* the snapshot */
-    uint64_t forgets;           /* of a read: changes with each --forget */
-    uint64_t wait_until_us;     /* of a read: how long it waits for a minute to be sealed */
-    struct call_result *result; /* of a read: waits for the check of the settings */
+    uint64_t time_us, at_us; /* the snapshot's time as the user names it, and its logical time */
+    uint64_t forgets; /* for a read, a counter of `history --forget` runs when the read began */
+    /* Until when a read waits for its snapshot to be sealed, or a Seal request for sloppy puts to
+     * be settled. */
+    uint64_t wait_until_us;
+    /* A read's result, held back until the settings have been rechecked. */
+    struct call_result *result;
     pool_handle hold;
-    struct journal_mark mark; /* of a Barrier request */
-    struct list link;         /* in struct verify */
+    /* For a Barrier request, the position in the journal of recent writes. */
+    struct journal_mark mark;
+    struct list link; /* link in a list of struct verify */
 };
 
 /* Allocates the state of a client's request. If too many are in progress, returns NULL, and `done`,
@@ -172,22 +191,24 @@ void snapshot_read(struct core *core, struct history_call *call,
 
 struct takes {
     struct list queue;
-    void (*on_published)(struct core *core); /* see deferred_publish_all() */
+    void (*on_published)(struct core *core); /* callback of the running deferred_publish_all() */
 };
 
 void take_snapshot(struct core *core, struct history_call *call, struct slice name, uint64_t conn);
 void takes_free(struct takes *takes);
-/* Has all live members publish their deferred changes. Calls `done` once, never before it returns,
- * also if a member does not answer. One call may run at a time. */
+/* Asks all live members to publish their deferred changes, such as directory times. Calls `done`
+ * once, never before it returns, also if a member does not answer. One call may run at a time. */
 void deferred_publish_all(struct core *core, void (*done)(struct core *core));
 
 /* ---- holds.c ---- */
 
 struct local_hold {
     pool_handle handle;
-    uint64_t conn, at_us; /* at_us 0: its snapshot is not known yet */
-    uint64_t time_us;     /* by which it was asked for; 0: it came with its snapshot */
-    bool outlasts_names;  /* it is stored although the snapshot is named */
+    /* Holder's connection (0: this process), and the snapshot's logical time (0: not known yet). */
+    uint64_t conn, at_us;
+    /* Snapshot time that the client asked for; 0: the hold was taken with the snapshot. */
+    uint64_t time_us;
+    bool outlasts_names; /* true to store the hold even if a name already keeps the snapshot */
     enum history_refusal refusal;
 };
 
@@ -198,53 +219,63 @@ struct holds {
 
 void holds_add(struct core *core, struct history_call *call, uint64_t conn, bool outlasts_names);
 void holds_remove(struct core *core, struct history_call *call, uint64_t conn);
-/* Renews this node's holds in the settings, and removes those that have ended. */
+/* Renews this node's holds, which keep snapshots from expiring, in the settings, and removes those
+ * that have ended. */
 void holds_tick(struct core *core);
 
 /* ---- the duties of a storage node ---- */
 
 struct keeper {
     bool busy;
-    uint64_t next_us;   /* monotonic: no attempt begins earlier */
-    uint64_t second_us; /* the awaited second that is being sealed; 0: a minute is */
-    uint32_t layout;    /* the newest when all nodes were asked to read the settings */
+    uint64_t next_us; /* earliest monotonic time for the next attempt to seal a snapshot */
+    /* Time of the requested snapshot being sealed; 0: sealing an automatic one. */
+    uint64_t second_us;
+    uint32_t layout; /* newest layout number when all nodes were asked to read the settings */
     struct history_clocks clocks;
-    struct stoppage stoppage; /* of the last attempt, while a minute waits to be sealed */
+    struct stoppage stoppage; /* why the last attempt failed, while an automatic snapshot is due */
 };
 void keeper_tick(struct core *core);
 bool keeper_is_first(const struct core *core);
 
 struct overdue {
-    uint64_t last_time_us, step_us; /* of the settings that `due_us` follows from; step 0: none */
-    uint64_t due_us, checked_us;    /* monotonic; 0 before the first check */
+    /* Last snapshot time and snapshot interval from which `due_us` was computed; step 0: no
+     * automatic snapshots. */
+    uint64_t last_time_us, step_us;
+    /* Monotonic times at which the next snapshot is overdue, and of the last check; 0 before the
+     * first check. */
+    uint64_t due_us, checked_us;
     bool is_overdue;
 };
 void overdue_tick(struct core *core);
-/* Returns what this node has last observed to stop a minute from being listed. */
+/* Returns the reason that this node last observed for an automatic snapshot not being listed. */
 struct stoppage overdue_stoppage(const struct core *core);
 
 struct space {
     bool busy;
-    uint64_t next_us;                        /* monotonic, like the other times */
-    struct pool_space reported[SPACE_POOLS]; /* by the body store */
+    uint64_t next_us; /* monotonic time of the next check of the free space */
+    /* Disk space of each pool, as the body store last reported it. */
+    struct pool_space reported[SPACE_POOLS];
     bool metadata_takes_bodies;
     bool has_absent_disk;
     struct shortage {
-        uint64_t since_us; /* 0: the pool has free space */
-        size_t spared;     /* automatic snapshots that a brief shortage leaves */
+        /* Monotonic time since which the pool has been short of space; 0: it is not. */
+        uint64_t since_us;
+        size_t spared; /* number of automatic snapshots that a brief shortage does not expire */
     } shortages[SPACE_POOLS];
     struct last_survey {
         uint64_t ended_us, took_us;
         bool is_partial;
         enum {
             SURVEY_UNDECIDED,
-            SURVEY_USED,   /* snapshots were expired for space */
-            SURVEY_IN_VAIN /* they take too little of the short pools */
+            SURVEY_USED,   /* the survey led to snapshots being expired for space */
+            SURVEY_IN_VAIN /* expiring snapshots would free too little in the full pools */
         } outcome;
-        uint64_t counted_bytes; /* SURVEY_IN_VAIN: what the counters had promised */
+        /* For SURVEY_IN_VAIN, the bytes that the counters attributed to snapshots. */
+        uint64_t counted_bytes;
     } last_survey;
-    uint64_t expiring; /* by the update under way, for lack of space */
-    uint64_t limiting; /* snapshots that the running update expires for the limit */
+    uint64_t expiring; /* snapshots that the running settings update expires for lack of space */
+    /* Snapshots that the running settings update expires for the history limit. */
+    uint64_t limiting;
 };
 void space_tick(struct core *core);
 bool space_is_short(const struct core *core);
@@ -256,20 +287,22 @@ uint64_t space_kept_bytes(const struct core *core, const struct history_settings
 
 struct purge {
     enum { PURGE_IDLE, PURGE_SWEEPING, PURGE_COMPACTING } state;
-    uint64_t serial, done_serial; /* of history_settings.forget_serial */
-    uint64_t next_us;             /* monotonic */
+    /* history_settings.forget_serial of the running purge, and of the last completed one. */
+    uint64_t serial, done_serial;
+    uint64_t next_us; /* earliest monotonic time for a retry */
     char remains[300];
 };
 void purge_tick(struct core *core);
 
 struct gaps {
     bool busy;
-    uint64_t found_us; /* the last snapshot in which a read has found a gap */
-    /* Whether all snapshots are to be marked: see history_doubt_snapshots(). */
+    uint64_t found_us; /* time of the last snapshot in which a read found a version missing */
+    /* Progress of marking all snapshots as incomplete; see history_doubt_snapshots(). */
     enum { DOUBT_NONE, DOUBT_DUE, DOUBT_MARKING } doubt;
-    uint64_t loss_id, loss_count; /* of the last pending loss that has caused that */
+    /* Id and count of the last pending data loss that caused the marking. */
+    uint64_t loss_id, loss_count;
 };
-#define META_HISTORY_DOUBT "history-doubt" /* present unless DOUBT_NONE */
+#define META_HISTORY_DOUBT "history-doubt" /* stored while snapshots are yet to be marked */
 void gaps_tick(struct core *core);
 /* Calls history_doubt_snapshots() for each new pending loss that names no keys. */
 void gaps_watch_losses(struct core *core);
@@ -277,7 +310,7 @@ void gaps_on_read(struct core *core, uint64_t at_us, struct slice key);
 
 struct history {
     struct timer tick;
-    uint64_t sweep_us; /* monotonic: when the next sweep is due */
+    uint64_t sweep_us; /* monotonic time at which the next sweep of old versions is due */
     bool in_layout;
     struct pool calls;
     struct settings_cache cache;

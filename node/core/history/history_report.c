@@ -1,4 +1,5 @@
-/* history_report: what `status` and the report "moments" say about snapshots, from local memory. */
+/* history_report: writes the snapshot fields of `status` and the report "moments", from local
+ * memory. */
 #include "base/quote.h"
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"

@@ -1,4 +1,4 @@
-/* holds: keeps snapshots from expiring while they are read (PROTOCOL 12).
+/* holds: keeps snapshots from expiring while they are read (protocol/snapshot-expiry.md#holds).
  *
  * A local hold belongs to a client's connection, or to this process. The settings have one hold per
  * node and snapshot, which this node renews while any local one remains. If the node dies, the

@@ -1,5 +1,6 @@
-/* keeper: seals each full minute, makes it durable, and advances the settings: lists the minute,
- * expires old snapshots, and moves the logical clock after a wall clock was wrong (PROTOCOL 12).
+/* keeper: takes the automatic snapshots. It seals each full minute, makes it durable, and advances
+ * the settings: lists the minute, expires old snapshots, and moves the logical clock after a wall
+ * clock was wrong (protocol/snapshot-sealing.md#sealing).
  *
  * The first live storage node does this shortly after the minute. The others follow at intervals if
  * the minute is still open. Two at once do no harm, because the put is conditional.

@@ -22,7 +22,7 @@ static const char *const steps[] = {
     [STEP_LIST] = "the list of snapshots cannot be written"};
 
 struct cause_text {
-    const char *state; /* follows the member's name */
+    const char *state; /* text that follows the member's name in the message */
     const char *remedy;
 };
 

@@ -1,6 +1,6 @@
-/* obstacle: the observed reason why a snapshot is not listed yet, and its remedy (PROTOCOL 12).
- * Each step reports the reply, or the silence, that has stopped it. Nothing here guesses a cause.
- */
+/* obstacle: the observed reason why a snapshot is not listed yet, and its remedy
+ * (protocol/snapshot-durability.md#keys-that-cannot-be-repaired). Each step reports the reply or
+ * timeout that has stopped it. Nothing here guesses a cause. */
 #ifndef TOYSTORE_CORE_HISTORY_OBSTACLE_H
 #define TOYSTORE_CORE_HISTORY_OBSTACLE_H
 
@@ -16,7 +16,7 @@ enum obstacle_step {
     STEP_LIST
 };
 
-/* These numbers are sent to other members. */
+/* Reasons why a snapshot is delayed. The numbers are part of the wire protocol. */
 enum obstacle_cause {
     CAUSE_UNKNOWN = 0,
     CAUSE_DOWN = 1,
@@ -39,16 +39,17 @@ enum obstacle_cause {
 
 struct obstacle {
     enum obstacle_cause cause;
-    node_id member; /* 0: not known */
+    node_id member; /* member that causes the delay; 0: not known */
 };
 
-/* An obstacle, and the step that it has stopped. */
+/* The reason why a snapshot is delayed, and the step of taking it that has stopped. */
 struct stoppage {
     enum obstacle_step step;
     struct obstacle obstacle;
 };
 
-/* Replaces *kept if `other` is more specific, or more likely to need an administrator. */
+/* Replaces *kept, a reason for a delayed snapshot, with `other` if that is more specific, or more
+ * likely to need an administrator. */
 void obstacle_prefer(struct obstacle *kept, struct obstacle other);
 /* Decodes another node's reason for a delayed snapshot. An unknown number gives CAUSE_UNKNOWN. */
 struct obstacle obstacle_from_wire(uint32_t cause, node_id member);

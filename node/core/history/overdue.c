@@ -1,4 +1,5 @@
-/* overdue: notices that automatic snapshots have stopped, whatever the cause (PROTOCOL 12).
+/* overdue: notices that automatic snapshots have stopped, whatever the cause
+ * (protocol/snapshot-durability.md#keys-that-cannot-be-repaired).
  *
  * Each storage node checks for itself that the last sealed minute in the settings keeps changing,
  * so the warning does not depend on the node that takes the snapshots. It measures by its monotonic

@@ -1,5 +1,6 @@
 /* seal: METHOD_SEAL, by which one node asks all storage nodes to confirm or fence a snapshot time
- * (PROTOCOL 12). This file serves the request, sends it, and evaluates the replies. */
+ * (protocol/snapshot-sealing.md#sealing). This file serves the request, sends it, and evaluates the
+ * replies. */
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/hint.h"

@@ -4,7 +4,7 @@
  *
  * A read carries this node's logical clock to a majority of the replicas, and the plan's horizon is
  * a fixed time after that clock. The node that next changes the settings learns of the clock, and
- * so of the horizon (PROTOCOL 12, "Absent nodes"). */
+ * so of the horizon (protocol/snapshot-sealing.md#absent-nodes). */
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"
 #include "core/view/view.h"

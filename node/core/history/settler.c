@@ -1,4 +1,5 @@
-/* settler: runs the Paxos rounds that the keys of replica/unsettled.h wait for (PROTOCOL 12).
+/* settler: runs the Paxos rounds that the keys of replica/unsettled.h wait for
+ * (protocol/snapshot-sealing.md#audit).
  *
  * The first reachable replica of a key settles it at once. The others usually lose their note by
  * that round, so they wait, unless a snapshot is being taken. */

@@ -1,5 +1,5 @@
 /* snapshot_read: serves TOYSTORE_GET_AT and TOYSTORE_LIST_AT with the data of the snapshot or with
- * an error, never with other data (PROTOCOL 12).
+ * an error, never with other data (protocol/snapshots.md#reading).
  *
  * A replica frees a version only under settings that no longer list its snapshot, and each reply of
  * a replica names the newest settings that it has heard of. A result is therefore right if the

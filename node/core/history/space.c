@@ -1,6 +1,6 @@
 /* space: expires automatic snapshots early, the oldest first, when this node's disk runs short or
- * when they exceed the cluster's limit (PROTOCOL 12). Named snapshots always stay. Held ones yield
- * to a short disk, after all others, but not to the limit.
+ * when they exceed the cluster's limit (protocol/snapshot-expiry.md#early-expiry). Named snapshots
+ * always stay. Held ones yield to a short disk, after all others, but not to the limit.
  *
  * The counters of retained items only say whether expiry might help. Before anything expires, a
  * survey measures what it would really free, and the disks are measured again.
@@ -126,8 +126,8 @@ static struct pool_space pool_space(const struct core *core, enum space_pool poo
 }
 
 /* While a disk may still return, the node does not know how much space it has. */
-/* A witness is never short: snapshots are the way to recover from a lost data node (PROTOCOL 25).
- */
+/* A witness is never short: snapshots are the way to recover from a lost data node
+ * (protocol/witnesses.md#rules). */
 static bool is_short(const struct core *core, enum space_pool pool)
 {
     if (core->config.witness)

@@ -1,4 +1,5 @@
-/* take: takes a named or held snapshot (PROTOCOL 12). The snapshots of one node are taken in order.
+/* take: takes a named or held snapshot (protocol/snapshot-sealing.md#sealing). The snapshots of one
+ * node are taken in order.
  *
  * Normal path: all members publish what they have deferred, and delegating mounts their backlogs.
  * Every storage node confirms a time shortly ahead, so all of them keep versions for it. The time
@@ -30,14 +31,15 @@ struct take {
     struct history_call *call;
     char name[SNAPSHOT_NAME_SIZE_MAX + 1];
     struct snapshot snapshot;
-    uint64_t recorded_us; /* an earlier time of this take that the settings may list */
-    uint64_t due_us;      /* monotonic: when the logical clock reaches the snapshot */
-    uint32_t layout;      /* the newest when the time was confirmed */
+    /* Earlier time tried for this snapshot, which the settings may still list. */
+    uint64_t recorded_us;
+    uint64_t due_us; /* monotonic time at which the logical clock reaches the snapshot's time */
+    uint32_t layout; /* newest layout number when the snapshot's time was confirmed */
     unsigned tries;
     enum history_refusal refusal;
     enum toystore_status status;
     char delayed[STOPPAGE_TEXT_SIZE];
-    char unpublished[200]; /* why a delegating mount may still have a backlog */
+    char unpublished[200]; /* why a mount with delegations may still have unpublished changes */
 };
 
 #define STATE(name) TAKE_##name

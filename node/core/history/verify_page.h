@@ -1,4 +1,5 @@
-/* verify_page: the state of one page of the journal, for verify_page.c and verify_judge.c. */
+/* verify_page: the state of one page of the journal of recent writes, while its keys are verified
+ * as durable for a snapshot. */
 #ifndef TOYSTORE_CORE_HISTORY_VERIFY_PAGE_H
 #define TOYSTORE_CORE_HISTORY_VERIFY_PAGE_H
 
@@ -11,7 +12,8 @@ enum { FETCH_AFTER_PASSES = 8 };
 /* The state of one node's copy of one key. */
 struct copy {
     enum durable_result result;
-    enum { NOT_SENT, SENDING, SENT } record; /* this node's record, as a repair */
+    /* Progress of sending this node's record as a repair. */
+    enum { NOT_SENT, SENDING, SENT } record;
     bool sent_before_question;
 };
 
@@ -19,18 +21,19 @@ struct page_key {
     struct slice row;
     struct journal_entry entry;
     enum { KEY_OPEN, KEY_VERIFIED, KEY_GIVEN_UP } state;
-    struct ballot ballot; /* of the register; none once a sync has dealt with it */
-    unsigned sources;     /* bodies that make up the chunk; 0: the record has it all */
+    struct ballot ballot; /* ballot of the key's register; zero once a Sync has handled the key */
+    /* Copies or shards needed to read the chunk; 0: the record has all the data. */
+    unsigned sources;
     bool has_sloppy, syncing;
-    struct copy *copies; /* for each node */
+    struct copy *copies; /* state of the key on each node, in the order of page->nodes */
 };
 
 struct page_node {
     node_id id;
-    uint32_t *asked; /* the keys of the open request */
+    uint32_t *asked; /* indexes of the keys in the pending request to the node */
     uint32_t asked_count;
     bool short_of_space;
-    enum toystore_status status; /* of its last answer */
+    enum toystore_status status; /* status of the node's last answer */
 };
 
 struct verify_page {
@@ -39,8 +42,8 @@ struct verify_page {
     struct page_key *keys;
     struct page_node *nodes;
     size_t key_count, node_count, repairs;
-    size_t loads_begun, loaded; /* of this node's own records */
-    struct pace_step step;      /* of those loads */
+    size_t loads_begun, loaded; /* reads of this node's own records: begun, and completed */
+    struct pace_step step;      /* pacer step that throttles the reads of this node's records */
     unsigned passes;
     struct timer pass;
     uint64_t deadline_us;
