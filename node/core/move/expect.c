@@ -1,4 +1,5 @@
-/* expect: --expect N. Nodes with the same seeds create one cluster between them (PROTOCOL 7).
+/* expect: bootstrap with --expect N, by which nodes with the same seeds create exactly one cluster
+ * (protocol/bootstrap.md#creating-a-cluster).
  *
  * A node that is in no cluster polls in rounds. It asks every address of every seed, and every
  * storage node that it has heard of, whether that node is empty. Its seed set is the ids of itself
@@ -57,7 +58,7 @@ enum poll_state {
 
 struct poll {
     struct address address;
-    unsigned seed; /* its index in the configuration, or NO_SEED */
+    unsigned seed; /* index of the polled seed in the configuration, or NO_SEED */
     enum poll_state state;
     node_id id;
     uint32_t expects;
@@ -67,15 +68,15 @@ struct poll {
 };
 
 struct expect {
-    uint64_t round;    /* late answers of other rounds are ignored */
-    uint64_t until_us; /* of the running round; 0: none runs */
+    uint64_t round;    /* number of the polling round, so that late answers are ignored */
+    uint64_t until_us; /* deadline of the running round; 0: none runs */
     uint64_t next_us;
-    uint64_t seed_set; /* the hash, as of the last round; 0: a seed did not answer */
+    uint64_t seed_set; /* hash of the seeds' node ids in the last round; 0: a seed did not answer */
     bool resolving[TOYSTORE_SEEDS_MAX];
     struct poll polls[POLLS_MAX];
     size_t poll_count;
     char reason[400];      /* why the last round created no cluster */
-    struct address silent; /* the address that `reason` calls silent; else its port is 0 */
+    struct address silent; /* the unresponsive address that `reason` names; port 0: none */
 };
 
 /* Records a printf-style reason why this node does not create the cluster yet, and returns

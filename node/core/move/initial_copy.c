@@ -1,5 +1,6 @@
-/* The receiver of an initial copy. It copies many partitions at once from one source, a page at a
- * time, and then turns to the source of the next ones. Its position is committed after each page.
+/* The receiver of an initial copy, the bulk transfer of the partitions that are new to a replica.
+ * It copies many partitions at once from one source, a page at a time, and then turns to the source
+ * of the next ones. Its position is committed after each page.
  *
  * The copy proves nothing, and only saves the catch-up its work. It therefore never replaces a
  * record, and leaves whatever is difficult to the catch-up, which also reports the errors. */
@@ -23,21 +24,23 @@ enum {
 
 struct initial_copy {
     enum { COPY_IDLE, COPY_RUNNING } state;
-    uint32_t layout;                 /* the one in which the partitions are new */
-    struct partition_set ended;      /* they are left to the catch-up */
-    struct partition_set partitions; /* that are being copied */
-    struct blob *position;           /* the source's; NULL: no page is stored yet */
+    uint32_t layout; /* number of the layout in which the partitions are new to this node */
+    /* Partitions whose bulk copy has ended; the catch-up does the rest. */
+    struct partition_set ended;
+    struct partition_set partitions; /* partitions that are being copied from the current source */
+    /* The source's scan position to resume at; NULL: no page is stored yet. */
+    struct blob *position;
     node_id source;
     enum pace_priority priority;
     struct pace_step step;
     unsigned failures;
     uint64_t retry_us;
 
-    struct blob *frame; /* contains `page` */
+    struct blob *frame; /* received message that `page` points into */
     struct copy_reply page;
-    struct cursor records; /* the page's next ones */
+    struct cursor records; /* cursor over the page's records that are still to be stored */
     struct transfer_item batch[BATCH_RECORDS];
-    unsigned open; /* records of the batch that are being stored */
+    unsigned open; /* number of records of the batch that are being stored */
     bool has_failed;
 };
 

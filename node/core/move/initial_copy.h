@@ -1,5 +1,5 @@
 /* initial_copy: fills the partitions that are new to this replica in large batches, before their
- * catch-ups begin (PROTOCOL 7, "The initial copy"). */
+ * catch-ups begin (protocol/rebalancing.md#the-initial-copy). */
 #ifndef TOYSTORE_CORE_INITIAL_COPY_H
 #define TOYSTORE_CORE_INITIAL_COPY_H
 
@@ -25,7 +25,7 @@ static inline void partition_set_put(struct partition_set *set, uint32_t partiti
     set->bits[partition / 8] = (uint8_t)(has ? others | bit : others);
 }
 
-/* Returns the bytes that represent the set in a cluster of `count` partitions. */
+/* Returns the set's bitmap, as long as a cluster of `count` partitions needs it. */
 static inline struct slice partition_set_bytes(const struct partition_set *set, uint32_t count)
 {
     return slice_of(set->bits, (count + 7) / 8);

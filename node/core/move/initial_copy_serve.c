@@ -31,9 +31,9 @@ struct copy_serve {
     enum pace_priority priority;
     uint64_t began_us;
     struct partition_set partitions;
-    struct buf position; /* empty: all has been read */
+    struct buf position; /* scan position for the next page; empty: everything has been read */
     size_t scan_rows;
-    struct blob *keys[SCAN_ROWS_MIN]; /* that are being looked up */
+    struct blob *keys[SCAN_ROWS_MIN]; /* keys whose records are being looked up */
     unsigned open;
     struct buf records;
     uint32_t record_count;

@@ -1,6 +1,7 @@
 /* lost_state: takes partitions out of the quorums when this node finds that it has lost state for
- * them: at a start, from a peer, or in a corrupt record (PROTOCOL 7). move_recover.c brings them
- * back. Where no replica can have the lost writes, the node records a loss. */
+ * them: at a start, from a peer, or in a corrupt record (protocol/recovery.md#lost-state).
+ * move_recover.c brings them back. Where no replica can have the lost writes, the node records a
+ * loss. */
 #include "core/losses/losses.h"
 #include "core/losses/torn_list.h"
 #include "core/members/identity.h"

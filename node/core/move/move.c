@@ -1,5 +1,6 @@
 /* move: the life of a cluster seen from one member: founding it or being taken in, then following
- * its layouts (PROTOCOL 7). One timer looks at what is due; events only make it come sooner.
+ * its layouts (protocol/rebalancing.md#layout-changes). One timer looks at what is due; events only
+ * make it come sooner.
  * Enters from boot (start), view (something changed) and swim (members); leaves to move_*.c. */
 #include "core/admin_log/admin_log.h"
 #include "core/history/history.h"

@@ -1,5 +1,5 @@
-/* move: changing eras (PROTOCOL 7): choosing layouts, holding partitions, finishing, giving up,
- * recovering what was forgotten. */
+/* move: changing eras (protocol/rebalancing.md#layout-changes): choosing layouts, holding
+ * partitions, finishing, giving up, recovering what was forgotten. */
 #ifndef TOYSTORE_CORE_MOVE_H
 #define TOYSTORE_CORE_MOVE_H
 
@@ -26,8 +26,9 @@ enum state_loss {
     STATE_LOST_UNSYNCED, /* as in a power cut */
     STATE_SET_BACK       /* fsynced state may be gone too */
 };
-/* Makes every partition that has other replicas recover from `loss` (PROTOCOL 7), and adds that to
- * `batch`, which must be durable before the first answer. Returns true if any is recovering. */
+/* Makes every partition that has other replicas recover from `loss`
+ * (protocol/recovery.md#ways-to-recover), and adds that to `batch`, which must be durable before
+ * the first answer. Returns true if any is recovering. */
 bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch);
 /* After STATE_SET_BACK: adds a loss to `batch` if this node is the only replica of a partition. */
 void move_record_sole_loss(struct core *core, const char *cause, struct batch *batch);

@@ -1,8 +1,8 @@
 /* move_change: CHANGE: a member is asked to leave, to join again, to have another one removed, or
- * to have another number of copies kept (PROTOCOL 7). Whatever can be refused is refused here, with
- * what to do instead; then the wish is written, fsynced, and answered: from there on it is carried
- * out by whoever is alive (move_wish.c), and Report says how far it is. Enters from core.c; leaves
- * to move_save_changes or gone_note. */
+ * to have another number of copies kept (protocol/rebalancing.md#layout-changes). Whatever can be
+ * refused is refused here, with what to do instead; then the wish is written, fsynced, and
+ * answered: from there on it is carried out by whoever is alive (move_wish.c), and Report says how
+ * far it is. Enters from core.c; leaves to move_save_changes or gone_note. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,7 +182,8 @@ static bool leaves_a_home(const struct core *core, node_id leaver, bool force,
                   members > 0 ? "data node" : "member");
 }
 
-/* Counts the partitions in which fewer replicas answer than a catch-up needs (PROTOCOL 1: F). */
+/* Counts the partitions in which fewer replicas answer than a catch-up needs
+ * (protocol/terms.md#layouts-and-quorums: F). */
 static uint32_t count_stalled(const struct core *core)
 {
     uint32_t stalled = 0;

@@ -1,7 +1,7 @@
-/* move_choose: the members of layout k choose layout k+1, by an exclusive put of its key (PROTOCOL
- * 7 choose): with newcomers, without those who leave or were removed, with new weights and zones,
- * all that is wanted by then; and everybody learns what was chosen. Enters from the step of move;
- * leaves to ask() and view_learn_layout. */
+/* move_choose: the members of layout k choose layout k+1, by an exclusive put of its key
+ * (protocol/rebalancing.md#choosing-a-layout): with newcomers, without those who leave or were
+ * removed, with new weights and zones, all that is wanted by then; and everybody learns what was
+ * chosen. Enters from the step of move; leaves to ask() and view_learn_layout. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,7 +1,8 @@
-/* move_copies: changes of the replication factor (PROTOCOL 7). The layout has the current factor,
- * and `.toystore/config/copies` the requested one, if it was ever set. The node that proposes
- * layouts reads that key every few seconds. The value applies only to the successor of the layout
- * that was newest at the read, so that no proposer returns to an older setting. */
+/* move_copies: changes of the replication factor
+ * (protocol/rebalancing.md#changing-the-replication-factor). The layout has the current factor, and
+ * `.toystore/config/copies` the requested one, if it was ever set. The node that proposes layouts
+ * reads that key every few seconds. The value applies only to the successor of the layout that was
+ * newest at the read, so that no proposer returns to an older setting. */
 #include "core/ask/ask.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"

@@ -1,9 +1,9 @@
 /* move_drop: deletes a partition that has been compared with all its replicas, page by page
- * (PROTOCOL 7 and 8). The comparison covered only heads. A body is therefore dropped only after
- * every replica has confirmed, in the current view, that it has fsynced its own or a tombstone. If
- * a key has changed or is not confirmed, the attempt ends and a later one starts again. A corrupt
- * copy cannot be handed over. It is dropped with a warning, and is a loss if no replica has the
- * key.
+ * (protocol/rebalancing.md#finishing-and-cleaning-up, protocol/chunks.md#heads-and-bodies). The
+ * comparison covered only heads. A body is therefore dropped only after every replica has
+ * confirmed, in the current view, that it has fsynced its own or a tombstone. If a key has changed
+ * or is not confirmed, the attempt ends and a later one starts again. A corrupt copy cannot be
+ * handed over. It is dropped with a warning, and is a loss if no replica has the key.
  *
  * While dead replicas are waited for, the same walk only checks that the others have the bodies. */
 #include "base/quote.h"

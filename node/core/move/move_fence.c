@@ -1,5 +1,5 @@
 /* move_fence: starts a new era before this node stops, in the partitions of which another replica
- * has died (PROTOCOL 7, "Raising the epoch").
+ * has died (protocol/rebalancing.md#raising-the-epoch).
  *
  * The survivors catch up with each other, so each of them has every write for which the dead
  * replica has voted. If that one has lost power, it can later recover from either survivor alone,

@@ -1,5 +1,5 @@
-/* move_finish: layout k is finished when in every partition q owners of k+1 hold it (PROTOCOL 7
- * finish); anyone may conclude this from the bitmaps.
+/* move_finish: layout k is finished when in every partition q owners of k+1 hold it
+ * (protocol/rebalancing.md#finishing-and-cleaning-up); anyone may conclude this from the bitmaps.
  * Enters from move_tell.c and move_hold.c; leaves to view (k+1 alone is live). */
 #include "core/members/members.h"
 #include "core/move/move_priv.h"

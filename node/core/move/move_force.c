@@ -1,6 +1,6 @@
-/* move_force: the verdict on a forced removal, from a survey of the other nodes (PROTOCOL 7,
- * "Permanent removal"). The removal is safe only if they prove that they have all acknowledged
- * data. If waiting cannot bring that proof, it is refused. */
+/* move_force: decides whether the forced removal of a node is safe, from a survey of the other
+ * nodes (protocol/fault-tolerance.md#permanent-removal). The removal is safe only if they prove
+ * that they have all acknowledged data. If waiting cannot bring that proof, it is refused. */
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 

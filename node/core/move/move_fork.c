@@ -1,5 +1,5 @@
 /* move_fork: merges the two histories of a partition, after a replica has served from a data
- * directory that was set back (PROTOCOL 7, "Forks").
+ * directory that was set back (protocol/forks.md#merging-registers).
  *
  * A replica that learns of the fork stops serving the partition before it exchanges any record. Its
  * recovery has the other replicas stop too, and merges their copies by rules/fork.h. The others

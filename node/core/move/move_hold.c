@@ -1,7 +1,7 @@
-/* move_hold: in every new era every owner takes each of its partitions from F owners (PROTOCOL 7
- * hold): hash trees find what differs, records are taken by store() (move_take.c), then they and
- * the fact of holding are fsynced and told. Enters from the step of move, from move_recover.c and
- * from sync; leaves to sync, the disk, and move_tell.c. */
+/* move_hold: in every new era every owner takes each of its partitions from F owners
+ * (protocol/rebalancing.md#catching-up): hash trees find what differs, records are taken by store()
+ * (move_take.c), then they and the fact of holding are fsynced and told. Enters from the step of
+ * move, from move_recover.c and from sync; leaves to sync, the disk, and move_tell.c. */
 #include <stdlib.h>
 
 #include "core/move/move_hold.h"
@@ -217,8 +217,9 @@ static void taken_from(struct core *core, uint64_t handle, node_id from,
 }
 
 /* Has this node owned the partition without a break since it held it? Else what it has on disk from
- * an earlier time is a base only (PROTOCOL 7 hold): others may have deleted it meanwhile, and have
- * forgotten that. Of layouts that are not known here any more nothing is said. */
+ * an earlier time is a base only (protocol/rebalancing.md#why-a-catch-up-reads-every-key): others
+ * may have deleted it meanwhile, and have forgotten that. Of layouts that are not known here any
+ * more nothing is said. */
 static bool owned_all_along(const struct core *core, const struct hold *hold, struct era held)
 {
     const struct layout *newest = view_newest(core), *oldest = view_oldest(core);

@@ -1,10 +1,11 @@
 /* move_quorum: keeps a layout change from taking the quorum away from a partition that has one
- * (PROTOCOL 7, "Choosing a layout"). A request needs a quorum in both live layouts, and a layout
- * cannot be undone before it has finished. A partition that moves to dead nodes is therefore
+ * (protocol/rebalancing.md#choosing-a-layout). A request needs a quorum in both live layouts, and a
+ * layout cannot be undone before it has finished. A partition that moves to dead nodes is therefore
  * unreadable until they return.
  *
- * Commands are checked when they arrive. A node may fail afterwards, two commands may race, and
- * nobody is asked about a node's --weight or --zone, so the proposer checks every layout again. */
+ * Commands are checked when they arrive. A node may fail afterwards, two commands may race, and no
+ * command announces a change of a node's --weight or --zone, so the proposer checks every layout
+ * again. */
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 #include "rules/stripe.h"

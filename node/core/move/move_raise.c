@@ -1,5 +1,5 @@
-/* move_raise: RAISE at an owner (PROTOCOL 7): the epochs are noted, fsynced, before it answers what
- * it has noted; epoch 0 only asks. It says, too, where it is mute.
+/* move_raise: RAISE at an owner (protocol/rebalancing.md#raising-the-epoch): the epochs are noted,
+ * fsynced, before it answers what it has noted; epoch 0 only asks. It says, too, where it is mute.
  * Enters from dispatch.c; leaves to view_raise.c and back to the one who recovers. */
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 /* move_stripe: switches erasure coding on, and refuses the changes that would weaken it
- * (PROTOCOL 8). The stripe is part of the layout, and never changes once it is set. The node that
- * was asked keeps the request in memory and proposes the layout; the caller repeats the request
- * until a layout has it.
+ * (protocol/erasure-coding.md#fitting-a-stripe). The stripe is part of the layout, and never
+ * changes once it is set. The node that was asked keeps the request in memory and proposes the
+ * layout; the caller repeats the request until a layout has it.
  *
- * A node can check only the requests that it has heard of, and nobody is asked about a node's
- * --zone. The proposer therefore checks the whole next layout, and postpones what does not fit.
- * Only a forced removal can then weaken a stripe. */
+ * A node can check only the requests that it has received, and no command announces a change of a
+ * node's --zone. The proposer therefore checks the whole next layout, and postpones what does not
+ * fit. Only a forced removal can then weaken a stripe. */
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"

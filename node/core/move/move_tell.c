@@ -1,5 +1,5 @@
-/* move_tell: everybody tells everybody which partitions it holds, as a bitmap (PROTOCOL 7 hold),
- * again until each member has acknowledged the newest state.
+/* move_tell: everybody tells everybody which partitions it holds, as a bitmap
+ * (protocol/rebalancing.md#catching-up), again until each member has acknowledged the newest state.
  * Enters from the step of move and HOLDING; leaves to METHOD_HOLDING and move_finish.c. */
 #include <stdlib.h>
 

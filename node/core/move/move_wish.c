@@ -1,6 +1,7 @@
 /* move_wish: what this node wants of the next layout, kept over restarts, and what others want.
  * Wishes travel with what is held (move_tell.c): to every member, again until each has
- * acknowledged, and anew for each layout, so that an old wish undoes nothing (PROTOCOL 7 choose).
+ * acknowledged, and anew for each layout, so that an old wish undoes nothing
+ * (protocol/rebalancing.md#choosing-a-layout).
  * Enters from move.c, move_change.c and HOLDING; leaves to the disk and move_choose.c. */
 #include <stdlib.h>
 

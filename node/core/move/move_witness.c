@@ -1,4 +1,5 @@
-/* move_witness: when a witness may join the ring, and the changes that it forbids (PROTOCOL 25). */
+/* move_witness: when a witness may join the ring, and the changes that it forbids
+ * (protocol/witnesses.md#placement). */
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"
 

@@ -24,7 +24,8 @@ enum {
 
 struct quorum_change {
     bool is_strict;
-    uint64_t revision; /* 0 in step 1 */
+    /* Revision of the setting to spread; 0 while the current one is being read. */
+    uint64_t revision;
     uint64_t step_began_us;
     struct timer pause;
     quorum_change_done_fn *done;
@@ -35,7 +36,7 @@ struct quorum_change {
 struct confirmations {
     node_id *ids;
     size_t count;
-    size_t answered; /* members that have answered at all */
+    size_t answered; /* number of members that have answered at all */
 };
 
 void quorum_changes_init(struct pool *changes)

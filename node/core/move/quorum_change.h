@@ -1,4 +1,5 @@
-/* quorum_change: carries out `toystore config quorum` at any member (PROTOCOL 6). */
+/* quorum_change: carries out `toystore config quorum` at any member
+ * (protocol/sloppy-quorum.md#strict-quorums). */
 #ifndef TOYSTORE_CORE_MOVE_QUORUM_CHANGE_H
 #define TOYSTORE_CORE_MOVE_QUORUM_CHANGE_H
 
@@ -18,7 +19,8 @@ void quorum_changes_init(struct pool *changes);
  * The node must have a layout, and the caller limits the open changes to CHANGES_MAX. */
 void quorum_change_start(struct core *core, bool is_strict, quorum_change_done_fn *done,
                          uint64_t handle);
-/* Serves METHOD_QUORUM: follows the sender's revision if it is higher, and replies with its own. */
+/* Serves METHOD_QUORUM: adopts the sender's revision of the quorum setting if it is higher, and
+ * replies with its own. */
 void quorum_change_handle(struct core *core, const struct rpc_request *request);
 
 #endif

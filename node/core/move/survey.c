@@ -1,8 +1,8 @@
-/* survey: the steps of a survey. ASK sends Missing to every storage node that seems alive, which
- * is all that a quick survey does. A thorough one ends there too if the answers already rule a
- * removal out. Otherwise it compares the replicas' Merkle trees in rounds, while anti-entropy makes
- * them equal. CONFIRM then asks again, because a replica that has gained a head may lack its body.
- * A node that does not answer counts as having nothing. */
+/* survey: the steps of a fault tolerance survey; see survey.h. ASK sends Missing to every storage
+ * node that seems alive, which is all that a quick survey does. A thorough one ends there too if
+ * the answers already rule a removal out. Otherwise it compares the replicas' Merkle trees in
+ * rounds, while anti-entropy makes them equal. CONFIRM then asks again, because a replica that has
+ * gained a head may lack its body. A node that does not answer counts as having nothing. */
 #include "core/move/survey_priv.h"
 
 #include "core/members/members.h"

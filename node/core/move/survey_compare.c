@@ -11,8 +11,8 @@
 /* The Tree replies of one partition. */
 struct bucket_digests {
     uint64_t of_bucket[TREE_BUCKETS][ELECTORATE_MAX];
-    uint32_t members; /* whose digests these are */
-    uint32_t empty;   /* of these, those without keys */
+    uint32_t members; /* mask of the replicas whose digests have been read */
+    uint32_t empty;   /* replicas in `members` that have no keys in the partition */
 };
 
 static uint32_t uncompared(const struct core *core, const struct survey *survey, uint32_t partition,

@@ -177,7 +177,7 @@ static struct replica_evidence evidence_now(const void *arg, uint32_t partition,
 }
 
 /* A recovering replica needs more sources than a removal needs answers, unless half of the replicas
- * are recovering (PROTOCOL 7, "Recovery after lost state"). Only then is it worth waiting for. */
+ * are recovering (protocol/recovery.md#ways-to-recover). Only then is it worth waiting for. */
 static struct replica_evidence evidence_at_best(const void *arg, uint32_t partition,
                                                 const struct electorate *electorate)
 {

@@ -1,4 +1,4 @@
-/* survey_priv: what survey.c, survey_compare.c and survey_evidence.c share. */
+/* survey_priv: the state of a fault tolerance survey, shared by the survey*.c files. */
 #ifndef TOYSTORE_CORE_MOVE_SURVEY_PRIV_H
 #define TOYSTORE_CORE_MOVE_SURVEY_PRIV_H
 
@@ -7,30 +7,32 @@
 #include "core/state/operation.h"
 
 enum {
-    SURVEY_TIMEOUT_MS = 3000, /* of one request of a thorough survey */
+    SURVEY_TIMEOUT_MS = 3000, /* timeout of one request of a thorough survey */
     COMPARE_CALLS_MAX = 256   /* partitions that one survey compares at a time */
 };
 
 enum node_answer {
-    ANSWER_NONE,       /* the node is dead, or is the leaver */
-    ANSWER_AWAITED,    /* it is asked */
-    ANSWER_OTHER_VIEW, /* it has other live layouts, so nothing else is known */
-    ANSWER_COUNTS,     /* it speaks protocol version 5 or lower, and has only counted its bodies */
+    ANSWER_NONE,       /* the node was not asked: it is dead, or about to be removed */
+    ANSWER_AWAITED,    /* the node was asked, and has not answered */
+    ANSWER_OTHER_VIEW, /* the node has other live layouts, so nothing else is known */
+    /* The node has protocol version 5 or lower, and only counted its missing chunks. */
+    ANSWER_COUNTS,
     ANSWER_FULL
 };
 
 struct surveyed_node {
     node_id id;
     enum node_answer answer;
-    uint64_t stuck, untried; /* chunks whose bodies it lacks */
+    /* The node's missing chunks: those that it cannot fetch now, and those not yet requested. */
+    uint64_t stuck, untried;
     bool may_be_removed, is_hinted, is_full;
-    struct slice entries; /* of an ANSWER_FULL, while that is read */
+    struct slice entries; /* unread per-partition states of an ANSWER_FULL, while it is parsed */
 };
 
 struct surveyed_partition {
-    struct replica_evidence known; /* without `answering` and `has_bodies` */
-    struct view view;              /* the newest that a replica has shown */
-    uint64_t *buckets; /* NULL, or for each replica the bits of the buckets that are compared */
+    struct replica_evidence known; /* the replicas' states, except `answering` and `has_bodies` */
+    struct view view;              /* newest view of the partition that a replica has reported */
+    uint64_t *buckets; /* for each replica, a bit mask of the Merkle buckets found equal; or NULL */
 };
 
 struct survey {
@@ -39,8 +41,8 @@ struct survey {
     node_id leaver;
     survey_done_fn *done;
     uint64_t done_handle;
-    uint32_t oldest, newest;     /* the live layouts at the start */
-    struct surveyed_node *nodes; /* sorted by id */
+    uint32_t oldest, newest;     /* numbers of the live layouts when the survey began */
+    struct surveyed_node *nodes; /* the storage nodes, sorted by id */
     size_t node_count;
     struct surveyed_partition *partitions;
     uint32_t partition_count;
@@ -58,7 +60,7 @@ struct compare_call {
 
 struct surveys {
     struct pool running;
-    struct pool calls; /* of struct compare_call */
+    struct pool calls; /* pending Merkle tree comparisons (struct compare_call) */
     struct removal_note *notes;
     size_t note_count;
 };
@@ -68,19 +70,21 @@ struct survey *survey_of(struct core *core, uint64_t handle);
 void survey_on_round_end(struct core *core, struct survey *survey);
 
 /* survey_evidence.c */
-struct surveyed_node *survey_node(const struct survey *survey, node_id id); /* or NULL */
+/* Returns the survey's entry for node `id`, or NULL. */
+struct surveyed_node *survey_node(const struct survey *survey, node_id id);
 bool survey_is_current(const struct core *core, const struct survey *survey);
-/* Returns the replicas that have answered in the survey's view, and count. */
+/* Returns the mask of the replicas that have answered under the survey's layouts, and whose copies
+ * count. */
 uint32_t survey_answering(const struct survey *survey, const struct electorate *electorate);
-/* Takes in the replies to Missing. */
+/* Records in `survey` the nodes' replies to the RPC method Missing. */
 void survey_absorb(struct core *core, struct survey *survey, const struct rpc_answer *answers,
                    size_t count);
 struct survey_result survey_evaluate(const struct core *core, const struct survey *survey);
 
 /* survey_compare.c */
 bool survey_has_compared_all(const struct core *core, const struct survey *survey);
-/* Compares the partitions that need it once, and then calls survey_on_round_end(), maybe from
- * inside. */
+/* Runs one round of Merkle tree comparisons for the partitions that need it. Then calls
+ * survey_on_round_end(), possibly before it returns. */
 void survey_compare(struct core *core, struct survey *survey);
 
 #endif
