@@ -1,9 +1,10 @@
 /* merge_copy: the merge task that keeps the losing version of a file record as a conflict file.
  *
  * A chunk belongs to one file, and the winner's next writer may delete the chunks that the two
- * versions share. The loser therefore becomes a new file, whose chunks are clones (PROTOCOL 8), and
- * a reference to that file becomes a sibling of the file's name. The new FILEID follows from the
- * loser's op, so a repeated task, or that of another replica, arrives at the same file.
+ * versions share. The loser therefore becomes a new file, whose chunks are clones
+ * (protocol/chunks.md#clones), and a reference to that file becomes a sibling of the file's name.
+ * The new FILEID follows from the loser's op, so a repeated task, or that of another replica,
+ * arrives at the same file.
  *
  * The copy of an indexed record gets a new extent tree, which is built from the leaves up while the
  * loser's is read. It has no usage tree; its next writer builds one. A flat record stays flat.
@@ -38,22 +39,23 @@ enum { INDEX_ROWS_MAX = 128, ROOT_ROWS_MAX = 8 }; /* of the new tree */
 enum { COPY_STATES(OPERATION_ENUM) };
 
 struct copy_task {
-    struct op_id source, file; /* the FILEIDs */
-    struct session session;    /* of all new chunks and pages */
-    struct file_names names;   /* those that are still to be read */
+    struct op_id source, file; /* FILEIDs of the original file and of its conflict copy */
+    struct session session;    /* session in the names of all new chunks and pages */
+    struct file_names names;   /* the file's names that are still to be read */
     struct slice name;
-    struct file_pieces pieces; /* of the loser */
+    struct file_pieces pieces; /* parsed record of the losing version */
     struct page_cursor cursor;
-    struct blob *page;  /* the extents of the loser's leaf that is being copied, or NULL */
-    struct buf extents; /* of the new record */
-    struct buf leaf;    /* the extents of the next new leaf */
-    struct buf levels[FILE_HEIGHT_MAX]; /* by height: the rows of new pages without a parent */
-    struct buf new_page;                /* the value that is being stored */
-    struct slice rows;         /* the extents that are left, in `page` or else in `pieces` */
-    struct slice tops;         /* see file_extent_is_hidden() */
-    struct file_extent extent; /* the first of `rows` */
-    struct op_id stored;       /* the name of the chunk or page that is being stored */
-    struct map clones;         /* the key of a chunk -> the name of its clone, in the arena */
+    struct blob *page; /* extents of the losing version's leaf page that is being copied, or NULL */
+    struct buf extents; /* extents for the copy's file record */
+    struct buf leaf;    /* extents for the copy's next leaf page */
+    /* For each tree height, the rows of new pages that have no parent yet. */
+    struct buf levels[FILE_HEIGHT_MAX];
+    struct buf new_page;       /* contents of the new page that is being stored */
+    struct slice rows;         /* extents still to be copied, in `page` or else in `pieces` */
+    struct slice tops;         /* the record's own extents that may still hide extents of `page` */
+    struct file_extent extent; /* extent that is being copied: the first of `rows` */
+    struct op_id stored;       /* name of the new chunk or page that is being stored */
+    struct map clones;         /* key of an original chunk -> name of its clone, in the arena */
 };
 
 static operation_enter_fn read_earlier, read_names, read_name, link_chunk, fetch_chunk, fetch_page,

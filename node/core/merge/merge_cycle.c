@@ -2,7 +2,8 @@
  * other. No path leads to them, so a mirror or backup must not take them for deleted.
  *
  * A rename between parents writes the location record of the directory and of all its new ancestors
- * (PROTOCOL 11), so these records lead around any cycle. Brent's algorithm detects it. */
+ * (protocol/directory-rename.md#renames-between-parents), so these records lead around any cycle.
+ * Brent's algorithm detects it. */
 #include "core/merge/merge_task.h"
 
 #include "core/losses/losses.h"
@@ -14,7 +15,8 @@
 enum { CYCLE_STATES(OPERATION_ENUM) };
 
 struct cycle_task {
-    struct slice at, passed; /* keys of location records */
+    /* Keys of the current location record, and of the earlier one that would close a cycle. */
+    struct slice at, passed;
     uint64_t steps;
 };
 

@@ -1,5 +1,6 @@
 /* merge_directory: the merge tasks that leave a directory with exactly one name. The location
- * record (PROTOCOL 11) decides between two names, but only if its name has the directory.
+ * record (protocol/directory-rename.md#location-records) decides between two names, but only if its
+ * name has the directory.
  *
  * A name is deleted only in the version that was read before the other name was seen. A rename
  * changes its old name first, so that deletion fails if the two were one name at different times.
@@ -31,8 +32,8 @@ struct directory_task {
     struct slice prefix, location_key;
     struct toystore_op name_op, location_op;
     struct slice location;
-    struct version stale; /* what the task's key has, for TASK_DIRECTORY_NAME */
-    struct slice name;    /* that the directory keeps or gets */
+    struct version stale; /* for TASK_DIRECTORY_NAME, the version read at the task's key */
+    struct slice name;    /* key of the name that the directory keeps or gets */
 };
 
 static operation_enter_fn read_name, read_location, read_other, delete_name, list_entries,

@@ -1,4 +1,5 @@
-/* merge_receipt: makes a loss of the merge tasks that a node takes with it (PROTOCOL 7, "Forks").
+/* merge_receipt: records a data loss if a node disappears before it has finished its merge tasks
+ * (protocol/forks.md#watches-and-receipts).
  *
  * Only the merging node has its tasks. A replica that copies a merged record from it therefore
  * stores a *watch*, which ends when the merging node has put its *receipt*. That has the era of

@@ -18,8 +18,8 @@ enum { REVIVE_STATES(OPERATION_ENUM) };
 struct revive_task {
     struct toystore_attributes attributes;
     bool can_have_siblings;
-    struct file_names names; /* those that are still to be read */
-    struct slice former;     /* a name that can take the file */
+    struct file_names names; /* the file's names that are still to be read */
+    struct slice former;     /* key of a former name at which the file can be restored */
 };
 
 static operation_enter_fn read_record, read_name, put_name;

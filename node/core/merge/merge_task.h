@@ -9,55 +9,60 @@
 #include "core/state/state.h"
 #include "rules/key.h"
 
-/* The characters are stored. Tasks run in this order, so the quick ones that protect data are
- * first. */
+/* The repairs that follow a merge of diverged histories. The characters are stored on disk. Tasks
+ * run in this order, so the quick ones that protect data are first. */
 enum merge_task_kind {
-    TASK_FILE_NAMES = 'a',         /* list the loser's names in the file record */
-    TASK_DIRECTORY_NAME = 'b',     /* delete the name if its directory has another */
-    TASK_REPLACED_DIRECTORY = 'c', /* give the loser a name if it has entries and no name */
-    TASK_REMOVED_DIRECTORY = 'd',  /* record a loss in the same case */
-    TASK_CYCLE = 'e',              /* record a loss if the directory is below itself */
-    TASK_FILE_MODE = 'f',          /* give the file or directory the loser's mode and owner */
-    TASK_FILE_REVIVE = 'g', /* give the file a name if the loser, a deletion, has left none */
-    TASK_FILE_COPY = 'h',   /* copy the loser to a conflict file */
-    TASK_RECEIPT = 'r',     /* store that the tasks above are done */
-    TASK_WATCH = 'w'        /* record a loss unless the node that has the loser stores that */
+    TASK_FILE_NAMES = 'a',     /* add the losing version's names to the file record */
+    TASK_DIRECTORY_NAME = 'b', /* delete this name of a directory that has another name */
+    /* Give a replaced directory a name if it has entries and no name. */
+    TASK_REPLACED_DIRECTORY = 'c',
+    TASK_REMOVED_DIRECTORY = 'd', /* record a loss if a removed directory has entries and no name */
+    TASK_CYCLE = 'e',             /* record a loss if a directory has become its own ancestor */
+    TASK_FILE_MODE = 'f',   /* give the file or directory the losing version's mode and owner */
+    TASK_FILE_REVIVE = 'g', /* give a file a name if a deletion, which lost, has left it none */
+    TASK_FILE_COPY = 'h',   /* copy the losing version to a conflict file */
+    TASK_RECEIPT = 'r',     /* publish a receipt that this node's merge tasks are done */
+    /* Record a loss unless the node with the losing version publishes its receipt. */
+    TASK_WATCH = 'w'
 };
 
 struct merge_task {
     struct operation operation;
-    struct arena arena; /* lasts as long as the task */
+    struct arena arena; /* allocations that last as long as the task */
     enum merge_task_kind kind;
     struct slice key;
     struct version loser;
-    const struct toystore_attributes *winner; /* of TASK_FILE_MODE; NULL if 0.4.0 has stored it */
-    struct slice sibling_key;                 /* of merge_sibling_put() */
-    void *state;                              /* of the file that carries it out; in the arena */
-    void (*free_state)(void *state);          /* may be NULL */
+    /* For TASK_FILE_MODE, the winning version's attributes; NULL if release 0.4.0 stored the
+     * task. */
+    const struct toystore_attributes *winner;
+    struct slice sibling_key;        /* directory entry that merge_sibling_put() is writing */
+    void *state;                     /* private state of the task's implementation, in the arena */
+    void (*free_state)(void *state); /* releases what `state` owns; may be NULL */
 };
 
 enum merge_task_result { TASK_DONE, TASK_LOST, TASK_REPEAT, TASK_WAITS };
 
 /* The state of merge_receipt.c that outlasts a task. */
 struct merge_receipts {
-    bool is_due; /* `busy` is set */
+    bool is_due; /* true while the timer `busy` is set */
     struct timer busy;
-    node_id awaited;      /* by the last watch */
-    struct op_id version; /* of its receipt */
+    node_id awaited;      /* node whose receipt the last TASK_WATCH waited for */
+    struct op_id version; /* version of the receipt of `awaited`, as last read */
     uint64_t silent_since_us;
 };
 
 struct merge_receipts *merge_receipts(const struct core *core);
-/* Has this node show the other replicas that it is working, until it puts its receipt. */
+/* Starts to put an empty receipt periodically, which shows the other replicas that this node is
+ * still working on its merge tasks. */
 void merge_receipt_note_busy(struct core *core);
-/* Stores a task that gives `winner`, which is at `key`, the permissions of `loser` if those are to
- * stay. Records a loss if it is unknown which are. */
+/* Stores a merge task that gives `winner`, which is at `key`, the mode and owner of `loser` if
+ * those should prevail. Records a loss if it is unknown which should. */
 void merge_task_keep_access(struct core *core, struct slice key, const struct version *winner,
                             const struct version *loser);
 
 struct merge_task *merge_task_current(const struct core *core);
-/* Ends the current task. TASK_LOST records a loss at its key; TASK_REPEAT begins it again.
- * TASK_WAITS does so too, however often it is needed. */
+/* Ends the current merge task. TASK_LOST records a loss at its key; TASK_REPEAT begins it again.
+ * TASK_WAITS also begins it again, without a limit on the repetitions. */
 void merge_task_end(struct core *core, enum merge_task_result result);
 /* Retries the current merge task's step after a pause. Ends the task, and records a data loss, if
  * the step keeps failing although all storage nodes run. */

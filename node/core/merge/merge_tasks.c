@@ -28,12 +28,13 @@ enum {
 };
 
 struct merge_tasks {
-    enum { QUEUE_IDLE, QUEUE_STARTING, QUEUE_BUSY } state; /* STARTING: there may be no task */
-    uint64_t added;                                        /* tasks, by this process */
+    /* QUEUE_STARTING: not yet known whether any task is stored. */
+    enum { QUEUE_IDLE, QUEUE_STARTING, QUEUE_BUSY } state;
+    uint64_t added; /* number of tasks that this process has stored */
     struct timer timer;
     struct merge_task task;
-    struct slice stored_key; /* of `task`, in its arena */
-    uint64_t added_before;   /* `added` when `task` was read */
+    struct slice stored_key; /* key under which the running task is stored, in its arena */
+    uint64_t added_before;   /* value of `added` when the running task was read */
     unsigned failures, misses;
     struct merge_receipts receipts;
 };
