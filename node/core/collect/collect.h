@@ -1,5 +1,6 @@
-/* collect: tombstones, and promises without a record, leave the disks (PROTOCOL 8, Collection),
- * under an era that every storing member has noted. */
+/* collect: tombstones, and promises without a record, leave the disks
+ * (protocol/tombstones.md#the-tombstone-index), under an era that every storing member has
+ * noted. */
 #ifndef TOYSTORE_CORE_COLLECT_H
 #define TOYSTORE_CORE_COLLECT_H
 

@@ -1,4 +1,4 @@
-/* collect_batch: some partitions on their way through a collection (PROTOCOL 8):
+/* collect_batch: some partitions on their way through a collection (protocol/tombstones.md#steps):
  *   (1) every storing member notes the new epoch;
  *   (2) all are asked again and again until each says that it is ready, and all owners of a
  *       partition show the same hash tree, fsynced;

@@ -1,5 +1,5 @@
-/* COLLECT at a storing member (PROTOCOL 8): says whether it is ready, after an fsync of all that
- * its hash trees showed; and is told that a partition was collected.
+/* COLLECT at a storing member (protocol/tombstones.md#steps): says whether it is ready, after an
+ * fsync of all that its hash trees showed; and is told that a partition was collected.
  * Enters from dispatch.c; leaves to the disk, coord_settle (what still hides sloppy puts),
  * collect_drop.c, and to the reply. */
 #include <stdlib.h>
