@@ -1,5 +1,6 @@
-/* grace: the time that a silent mount gets to return after its session was retired (PROTOCOL 8,
- * "Orphaned chunks"). A process that is known to have ended gets none. */
+/* grace: the time that a silent mount gets to return after its session was retired
+ * (protocol/orphaned-chunks.md#deleting-a-chunk). A process that is known to have ended gets
+ * none. */
 #ifndef TOYSTORE_CORE_SWEEP_GRACE_H
 #define TOYSTORE_CORE_SWEEP_GRACE_H
 

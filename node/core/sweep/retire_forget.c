@@ -1,4 +1,4 @@
-/* retire_forget: bounds the list of retired sessions (PROTOCOL 8, "Retired ranges").
+/* retire_forget: bounds the list of retired sessions (protocol/sessions.md#retired-ranges).
  *
  * The first storage node retires ranges of old days on which no running process began. Once a range
  * is due, each node forgets the sessions in it that it has swept: it deletes their records, and

@@ -1,7 +1,8 @@
 /* retire_propose: a client that has left, or has been dead for long, is retired by a put of
- * .toystore/sessions/ID (PROTOCOL 8). One storing member does it: the first in rank of that key
- * that it knows to be alive; the next ones take over when nothing has happened for a while. Enters
- * from swim (a client is gone) and the timer of retire_tell.c; leaves to ask.c. */
+ * .toystore/sessions/ID (protocol/sessions.md#retiring-a-session). One storing member does it: the
+ * first in rank of that key that it knows to be alive; the next ones take over when nothing has
+ * happened for a while. Enters from swim (a client is gone) and the timer of retire_tell.c; leaves
+ * to ask.c. */
 #include <stdio.h>
 #include <stdlib.h>
 

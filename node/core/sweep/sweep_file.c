@@ -1,8 +1,8 @@
 /* sweep_file: decides which of one file's chunks and extent pages are orphans, and deletes them
- * (PROTOCOL 8, "Orphaned chunks"). Each step only removes pieces from the candidates, and the cheap
- * steps come first, so a file without orphans costs one get. Any failure keeps the pieces.
- * A file takes a turn from the pacer, and another whenever its loads and deletions have used it up.
- */
+ * (protocol/orphaned-chunks.md#deleting-a-chunk). Each step only removes pieces from the
+ * candidates, and the cheap steps come first, so a file without orphans costs one get. Any failure
+ * keeps the pieces. A file takes a turn from the pacer, and another whenever its loads and
+ * deletions have used it up. */
 #include "core/sweep/sweep_file.h"
 
 #include "core/ask/ask.h"
@@ -34,11 +34,11 @@
 enum { SWEEP_STATES(OPERATION_ENUM) };
 
 struct file_sweep {
-    struct operation op; /* its handle is the slot */
+    struct operation op; /* state machine; its handle is this sweep's slot number */
     struct pace_step step;
-    struct sweep_piece *pieces; /* the candidates; borrowed from the pass */
+    struct sweep_piece *pieces; /* chunks and pages that may be orphans; borrowed from the pass */
     size_t count;
-    size_t next; /* in LOAD and DELETE */
+    size_t next; /* index of the next piece to load or delete */
     struct sweep_verdict read;
     struct session unfenced[IN_USE_SESSIONS_MAX];
     size_t unfenced_count;

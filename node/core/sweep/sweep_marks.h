@@ -19,12 +19,13 @@ size_t sweep_find_mark(const struct core *core, enum retire_mark mark);
 void sweep_commit(struct core *core, struct batch *batch, bool with_record);
 
 void file_list_add(struct file_list *list, const struct op_id *file);
-/* Frees the list, and leaves it empty. */
+/* Frees the list of FILEIDs, and leaves it empty. */
 void file_list_reset(struct file_list *list, bool is_incomplete);
 void file_list_add_all(struct file_list *list, const struct file_list *more);
 
-/* Notes that a repair has judged the keys before `position`, which it takes, and what the running
- * pass has kept of them. NULL forgets the progress. sweep_commit() stores it. */
+/* Records that a repair's sweep has handled the keys before `position`, and which of their files
+ * the running pass has kept. Takes ownership of `position`; NULL clears the progress.
+ * sweep_commit() stores it. */
 void sweep_set_repair_progress(struct sweep *sweep, struct blob *position);
 
 #endif

@@ -1,5 +1,5 @@
-/* sweep_pass: one pass of the sweep over this node's chunk and page keys (PROTOCOL 8, "Orphaned
- * chunks"). */
+/* sweep_pass: one pass of the sweep over this node's chunk and page keys
+ * (protocol/orphaned-chunks.md#the-sweep). */
 #ifndef TOYSTORE_CORE_SWEEP_SWEEP_PASS_H
 #define TOYSTORE_CORE_SWEEP_SWEEP_PASS_H
 
@@ -12,7 +12,7 @@ void sweep_pass_begin(struct core *core, enum sweep_kind kind);
 void sweep_pass_check(struct core *core);
 /* Returns true if this node can reach every storage node. */
 bool sweep_reaches_all(const struct core *core);
-/* Returns true if keys may be arriving behind the position of a pass. */
+/* Returns true if a recovery may be adding keys that a sweep pass has already gone by. */
 bool sweep_is_recovering(const struct core *core);
 void sweep_pass_free(struct sweep *sweep);
 
