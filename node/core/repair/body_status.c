@@ -18,10 +18,10 @@ struct refresh {
 struct body_status {
     struct body_report report;
     bool has_report;
-    uint64_t corrupt_found_us; /* when report.corrupt last grew */
+    uint64_t corrupt_found_us; /* when the count of corrupt chunks last grew */
     uint64_t repaired;
-    uint64_t filled; /* the filler's count at the last report */
-    uint64_t fills;  /* fetched bodies that may be repairs, and are not counted as such yet */
+    uint64_t filled; /* filler_status.filled at the body store's last report */
+    uint64_t fills;  /* fetched chunks that may be repairs, and are not yet counted as repaired */
     struct pool refreshes;
     struct drain_pace drain_pace;
 };

@@ -22,23 +22,23 @@ struct chunk_use {
     struct blob *const *keys;
     size_t count;
     enum chunk_reread reread;
-    size_t readable; /* the first keys, which a reread has found */
+    size_t readable; /* number of leading keys that a reread has found readable */
     chunk_use_done_fn *done;
     struct op_id file;
-    uint64_t at_us; /* the snapshot that is being read; UINT64_MAX: the present */
+    uint64_t at_us; /* time of the snapshot that is being read; UINT64_MAX: the live tree */
     bool exists_now;
-    bool has_torn_list; /* it has been read during this search */
-    bool is_unsynced;   /* a version of that time has FLAG_UNSYNCED */
-    struct timer pause; /* while a search for torn files advances */
+    bool has_torn_list; /* true if this search has read the list of torn files */
+    bool is_unsynced;   /* true if the file record at `at_us` has FLAG_UNSYNCED */
+    struct timer pause; /* waits while a search for torn files is advancing */
 
-    struct blob **unread; /* the siblings of that time that are still to be examined */
+    struct blob **unread; /* sibling versions of the file record that are still to be examined */
     size_t unread_count;
-    struct blob *record;       /* the last version that was examined */
-    struct page_cursor cursor; /* in `record` */
-    struct arena arena;        /* of the cursor */
-    struct map examined;       /* the names of leaves that use none of the keys; a set */
+    struct blob *record;       /* version of the file record that was examined last */
+    struct page_cursor cursor; /* position in the extent tree of `record` */
+    struct arena arena;        /* memory for `cursor` */
+    struct map examined;       /* set of the names of leaf pages that use none of the keys */
     unsigned restarts;
-    uint64_t pages_read; /* by the earlier searches too */
+    uint64_t pages_read; /* extent pages read, including those of earlier searches */
 };
 
 struct chunk_use *chunk_uses_new(void)

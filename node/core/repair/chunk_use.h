@@ -7,31 +7,34 @@
 #include "core/state/state.h"
 
 enum chunk_user {
-    USER_UNKNOWN, /* too few replicas answered */
+    USER_UNKNOWN, /* too few replicas answered to tell whether the chunks are used */
     USER_NONE,
-    USER_NO_FILE, /* like USER_NONE, and the file has no record now; a mount may have it open */
-    USER_FILE,    /* also if a corrupt record or page leaves that open */
+    USER_NO_FILE, /* unused, and the file has no record now; a mount may still have it open */
+    USER_FILE,    /* the live file uses a chunk, or may, if its record or a page is corrupt */
     USER_SNAPSHOT,
-    USER_SERVED /* like USER_FILE, but all the keys have become readable */
+    USER_SERVED /* the live file uses a chunk, but all the chunks have become readable */
 };
 
-/* One search of each kind may run at a time. */
+/* The callers of chunk_use_find(). Each may run one search at a time. */
 enum chunk_search { SEARCH_OF_LOSSES, SEARCH_OF_ORPHANS, CHUNK_SEARCHES };
 
-/* A writer may store and publish a chunk between a failed read and the search. Only a read that
- * fails after the search proves a loss. */
+/* Whether to read the chunks again if they are in use. A writer may store and publish a chunk
+ * between a failed read and the search, so only a read that fails after the search proves a
+ * loss. */
 enum chunk_reread { REREAD_NEVER, REREAD_IF_USED };
 
-/* `name` is a key of the file's names, or else of its record. It is borrowed. */
+/* Receives the result of chunk_use_find(). `name`, which is borrowed, is the key of one of the
+ * file's names, or else of its record. */
 typedef void chunk_use_done_fn(struct core *core, enum chunk_user user, struct slice name);
 
 struct chunk_use *chunk_uses_new(void);
 void chunk_uses_free(struct chunk_use *uses);
-/* The keys belong to one file, are sorted, and must last until `done` is called, which is never
- * before this returns. */
+/* Finds out whether the live file or a snapshot uses any of the chunks or pages in `keys`. The keys
+ * must belong to one file, be sorted, and last until `done` is called, which is never before this
+ * returns. */
 void chunk_use_find(struct core *core, enum chunk_search search, struct blob *const *keys,
                     size_t count, enum chunk_reread reread, chunk_use_done_fn *done);
-/* Returns the number of pages that the searches of this kind have read. */
+/* Returns the number of extent pages that the searches of this kind have read. */
 uint64_t chunk_use_pages_read(const struct core *core, enum chunk_search search);
 
 #endif

@@ -1,7 +1,7 @@
-/* convert: walks the tokens once, a page at a time, and runs an empty operation on each immutable
- * key, which converts it (replica_body.c). The page ends with a durable commit of the position,
- * which also frees the page's value files, so the conversion needs space for one page only. A page
- * that fails is repeated after a pause. */
+/* convert: converts old chunks to heads and bodies; see convert.h. It walks the tokens once, a page
+ * at a time, and runs an empty operation on each immutable key, which converts it (replica_body.c).
+ * The page ends with a durable commit of the position, which also frees the page's value files, so
+ * the conversion needs space for one page only. A page that fails is repeated after a pause. */
 #include "core/repair/convert.h"
 
 #include "base/byte_order.h"

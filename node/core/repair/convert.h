@@ -1,5 +1,5 @@
 /* convert: once protocol version 5 is active, rewrites the chunks that were stored before it as
- * heads and bodies, in the background (PROTOCOL 8). */
+ * heads and bodies, in the background (protocol/chunks.md#heads-and-bodies). */
 #ifndef TOYSTORE_CORE_CONVERT_H
 #define TOYSTORE_CORE_CONVERT_H
 
@@ -9,9 +9,9 @@
 
 struct convert_status {
     enum {
-        CONVERT_WAITING, /* for protocol version 5 */
+        CONVERT_WAITING, /* the conversion waits until protocol version 5 is active */
         CONVERT_RUNNING,
-        CONVERT_STALLED, /* a chunk cannot be written, or read; it is tried again */
+        CONVERT_STALLED, /* a chunk cannot be read or written, and will be retried */
         CONVERT_DONE
     } state;
     unsigned permille;
@@ -19,9 +19,11 @@ struct convert_status {
 
 struct convert *convert_new(void);
 void convert_free(struct convert *convert);
-void convert_restore(struct core *core, struct slice value); /* reads back META_CONVERT */
+/* Restores the conversion's position at startup, from the value of META_CONVERT. */
+void convert_restore(struct core *core, struct slice value);
 void convert_start(struct core *core);
-/* Lets a new node finish while it is still empty, before a rebalance fills it. */
+/* Lets a new node complete the chunk format conversion while it is still empty, before a rebalance
+ * fills it. */
 void convert_on_view_changed(struct core *core);
 struct convert_status convert_status(const struct core *core);
 

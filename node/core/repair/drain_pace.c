@@ -1,3 +1,4 @@
+/* drain_pace: see drain_pace.h. */
 #include "core/repair/drain_pace.h"
 
 #include "core/repair/body_status.h"

@@ -1,5 +1,5 @@
-/* drain_pace: paces the draining of disks, so that clients go first (PROTOCOL 6, "Pacing"). The
- * body store moves chunks only when it is asked to, a few at a time. */
+/* drain_pace: paces the draining of disks, so that clients go first (protocol/pacing.md#the-pacer).
+ * The body store moves chunks only when it is asked to, a few at a time. */
 #ifndef TOYSTORE_CORE_DRAIN_PACE_H
 #define TOYSTORE_CORE_DRAIN_PACE_H
 

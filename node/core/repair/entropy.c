@@ -44,7 +44,8 @@ void entropy_free(struct entropy *entropy)
 
 /* ---- what is due ---- */
 
-/* While two layouts are live, and until this owner holds, its holds compare (PROTOCOL 7). */
+/* While two layouts are live, and until this owner holds, its holds compare
+ * (protocol/rebalancing.md#catching-up). */
 bool entropy_compares(struct core *core, uint32_t partition, struct electorate *ret)
 {
     if (view_oldest(core) != view_newest(core) || view_partition(core, partition)->mute ||

@@ -1,6 +1,6 @@
 /* One key that differs between this owner and another: what they have is stored here, then what
- * they lack is sent to them, both by store() (PROTOCOL 3). What a promise refuses is looked at once
- * more later, since a put may be on its way to one of the two.
+ * they lack is sent to them, both by store() (protocol/replica-operations.md#store). What a promise
+ * refuses is looked at once more later, since a put may be on its way to one of the two.
  * Enters from sync; leaves to the key's queue, rpc (TRANSFER), entropy_recheck.c, and sync_next. */
 #include "core/coord/lead.h"
 #include "core/repair/entropy_priv.h"

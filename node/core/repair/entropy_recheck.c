@@ -1,6 +1,7 @@
 /* The second look at a key that a promise refused: ask the other owner what it has now, compare
- * with ours, and settle what still differs by a round (PROTOCOL 3 REFUSED). The first time a put
- * may have been between its two accepts, and a round then would only depose who makes it.
+ * with ours, and settle what still differs by a round (protocol/replica-operations.md#store,
+ * REFUSED). The first time a put may have been between its two accepts, and a round then would only
+ * depose who makes it.
  * Enters from entropy_key.c; leaves to rpc (GET), the key's queue, and coord_settle. */
 #include "core/coord/coord.h"
 #include "core/repair/entropy_priv.h"

@@ -1,4 +1,4 @@
-/* entropy_roots: the first step of anti-entropy (PROTOCOL 6).
+/* entropy_roots: the first step of anti-entropy (protocol/anti-entropy.md#comparing-roots).
  *
  * Keys are hashed, so any workload changes hundreds of partitions per tick, and nearly all of them
  * are equal on every replica. One Roots request per peer, a *probe*, carries all their Merkle
@@ -20,7 +20,7 @@ struct entropy_probe {
     pool_handle handle;
     node_id peer;
     uint32_t layout, count;
-    struct buf items; /* roots_items */
+    struct buf items; /* the partitions' Merkle roots, as encoded roots_items */
 };
 
 void entropy_probes_init(struct entropy *entropy)

@@ -19,13 +19,13 @@ struct stored_serve {
     struct rpc_origin origin;
     pool_handle handle;
     struct sum_pacing pacing;
-    struct blob *frame; /* of the request */
+    struct blob *frame; /* received message that holds the request */
     struct cursor cursor;
-    uint32_t left;       /* files after the current one */
+    uint32_t left;       /* number of requested files after the current one */
     struct buf key, end; /* the current file's index key, and the end of the range */
     struct buf sizes;
     uint32_t size_count;
-    size_t run; /* entries per scan */
+    size_t run; /* number of index entries to read in each scan */
 };
 
 static struct slice files_directory(void)

@@ -1,6 +1,6 @@
 /* filler: walks the body store's list of missing bodies, and fetches several at a time
- * (filler_fetch.c). A body that nobody supplies stays listed, and the next pass tries again. A pass
- * ends by asking orphans.c which of the bodies that it could not fetch are needed at all. */
+ * (filler_fetch.c). A body that no node supplies stays listed, and the next pass tries again. A
+ * pass ends by asking orphans.c which of the bodies that it could not fetch are needed at all. */
 #include "core/repair/filler.h"
 
 #include "core/losses/acknowledged.h"

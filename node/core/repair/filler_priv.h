@@ -6,49 +6,59 @@
 #include "core/state/state.h"
 
 struct fill {
-    struct list link; /* in filler->queue or filler->hurried, until it starts */
+    struct list link; /* link in filler->queue or filler->hurried, until the fetch starts */
     struct pace_step step;
     pool_handle handle;
-    struct blob *key, *head, *frame; /* `frame` contains the body that is being stored */
-    struct shard_set *shards;        /* NULL until the first shard arrives */
+    /* The chunk's key and metadata, and the received message with the body being stored. */
+    struct blob *key, *head, *frame;
+    /* Erasure-coded shards gathered so far; NULL until the first arrives. */
+    struct shard_set *shards;
     node_id *sources;
     size_t source_count, next_source;
-    uint64_t id; /* of the body, as a lost part */
+    uint64_t id; /* the chunk's id in lists of lost parts (rules/lost_parts.h) */
     enum { FILL_QUEUED, FILL_RUNNING } state;
-    enum pace_priority priority; /* PACE_FOREGROUND: it was hurried */
-    bool unanswered;             /* a node that may have the body did not say */
-    bool on_absent_disk;         /* a node has a shard that it cannot read now */
-    bool is_listed;              /* by the running pass; otherwise it was only hurried */
-    bool is_urgent; /* it has no spare copy, and is stored even if snapshots then expire */
+    enum pace_priority priority; /* pacing priority; PACE_FOREGROUND after filler_hurry() */
+    bool unanswered;             /* true if a node that may have the chunk gave no usable answer */
+    bool on_absent_disk; /* true if a node has a shard of the chunk that it cannot read now */
+    /* True if the running pass queued this fetch; false if only filler_hurry() did. */
+    bool is_listed;
+    /* True if the chunk has no spare copy, and is stored even if snapshots then expire. */
+    bool is_urgent;
 };
 
 struct lost_keys {
     struct blob *keys[FILLER_LOST_MAX];
     size_t count;
-    struct blob **unreadable; /* see filler_unreadable_key(); NULL while there are none */
+    /* Keys of the chunks that no node had, or NULL; see filler_unreadable_key(). */
+    struct blob **unreadable;
     size_t unreadable_count;
     struct buf unreadable_ids, acknowledged_ids;
-    struct blob *waiting; /* see filler_waiting_key() */
+    struct blob *waiting; /* key of one needed chunk that could not be fetched yet, or NULL */
 };
 
 struct filler {
     enum { PASS_IDLE, PASS_LISTING, PASS_FILLING, PASS_ENDING, PASS_EXAMINING } state;
     struct pool fills;
-    struct map by_key; /* key -> struct fill, queued or running */
+    struct map by_key; /* chunk key -> struct fill, queued or running */
     struct list queue, hurried;
     unsigned running;
-    struct fill *next;        /* counts as running, but waits for its turn; or NULL */
-    uint32_t complete_layout; /* the last one in which this node has had all its bodies */
-    struct blob *after;       /* the position in the list */
+    struct fill *next; /* fetch that counts as running, but waits for the pacer; or NULL */
+    /* Number of the last layout in which this node had all its chunk data. */
+    uint32_t complete_layout;
+    struct blob *after; /* position of the pass in the body store's list of missing chunks */
     struct timer timer;
     uint64_t began_us, not_before_us;
-    unsigned retry_ms;         /* 0: the last pass left nothing that it should have filled */
-    uint64_t missing, corrupt; /* in the last report */
-    uint32_t layout;           /* the newest one at the last report */
-    uint64_t changes;          /* see filler_status.is_outdated */
-    uint64_t pass_changes, judged_changes;          /* when this pass began, and the last one */
-    enum { AGAIN_NO, AGAIN_SOON, AGAIN_NOW } again; /* was asked for during this pass */
-    struct filler_status status, pass;              /* of the last pass, and of this one */
+    unsigned retry_ms; /* pause before the next pass; 0: the last pass fetched all that it should */
+    uint64_t missing, corrupt; /* missing and corrupt chunks in the body store's last report */
+    uint32_t layout;           /* newest layout number at the body store's last report */
+    /* Count of the events that make the status outdated (filler_status.is_outdated). */
+    uint64_t changes;
+    /* Value of `changes` when this pass began, and when the last finished pass began. */
+    uint64_t pass_changes, judged_changes;
+    /* Whether another pass was requested during this one. */
+    enum { AGAIN_NO, AGAIN_SOON, AGAIN_NOW } again;
+    /* Results of the last finished pass, and of the running one. */
+    struct filler_status status, pass;
     struct lost_keys lost, pass_lost;
 };
 

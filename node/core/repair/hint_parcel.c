@@ -1,7 +1,8 @@
-/* hint_parcel: hinted handoff in batches (PROTOCOL 6). A parcel is a batch of hints for one
- * replica. The current records of their keys are read together and sent, several per message, and
- * each acknowledged hint is removed. A replica sends its whole record, and a fallback node only the
- * sloppy puts. A hint is removed unsent if anti-entropy has already found the partition equal. */
+/* hint_parcel: hinted handoff in batches (protocol/sloppy-quorum.md#hints). A parcel is a batch of
+ * hints for one replica. The current records of their keys are read together and sent, several per
+ * message, and each acknowledged hint is removed. A replica sends its whole record, and a fallback
+ * node only the sloppy puts. A hint is removed unsent if anti-entropy has already found the
+ * partition equal. */
 #include "core/coord/coord.h"
 #include "core/coord/lead.h"
 #include "core/repair/entropy.h"
@@ -240,7 +241,7 @@ static void send_all(struct core *core, struct hint_parcel *parcel)
 }
 
 /* Replaces the hint for a node that is no longer a replica with hints for the current replicas
- * (PROTOCOL 6). */
+ * (protocol/sloppy-quorum.md#hints). */
 static void redirect_hint(struct core *core, struct hint_parcel *parcel, struct hint_send *send,
                           const struct electorate *owners)
 {
@@ -267,7 +268,8 @@ static struct blob *payload_of(struct replica_work *work, bool whole)
 }
 
 /* Whether the register is known to be chosen. The receiver then accepts it even below its promise,
- * which it may have given to a leader that came after the put (PROTOCOL 3). */
+ * which it may have given to a leader that came after the put
+ * (protocol/replica-operations.md#chosen-and-settled-registers). */
 static bool known_chosen(struct core *core, struct replica_work *work)
 {
     struct record record;

@@ -1,5 +1,6 @@
-/* lead_compare: what a new leader does before it leads (PROTOCOL 4 lead): compares hash trees with
- * those that promised. What differs is open: it goes by rounds.
+/* lead_compare: what a new leader does before it leads
+ * (protocol/exclusive-put.md#becoming-the-leader): compares hash trees with those that promised.
+ * What differs is open: it goes by rounds.
  * Enters from lead_seek.c (a majority promised); leaves to sync. */
 #include <stdlib.h>
 

@@ -21,21 +21,24 @@ enum {
 
 /* What an examination has found out about an unused chunk, for the next one. */
 struct unused_chunk {
-    uint64_t idle_since_us; /* since when no node has had it, and its file was closed */
-    bool is_given_up;       /* by a running writer; this holds until the file is opened */
+    uint64_t idle_since_us; /* since when no node has had the chunk, and its file has been closed */
+    /* True if a running writer has abandoned the chunk; holds until the file is opened. */
+    bool is_given_up;
     bool writer_has_ended;
 };
 
 struct orphans {
     struct unfetched *chunks;
     size_t count, capacity;
-    struct map earlier, unused; /* key -> struct unused_chunk: of the last examination, and this */
-    struct map lost_earlier, lost; /* likewise: sets of the keys that are used, and on no node */
+    /* Chunk key -> struct unused_chunk, for the last examination and for this one. */
+    struct map earlier, unused;
+    /* Keys of chunks that are in use but on no node, in the last examination and in this one. */
+    struct map lost_earlier, lost;
 
-    orphans_done_fn *done; /* NULL between examinations */
-    struct blob **keys;    /* of `chunks`, borrowed */
-    size_t at, end;        /* the group that is being examined */
-    bool has_record;       /* its file does */
+    orphans_done_fn *done; /* callback of the running examination; NULL between examinations */
+    struct blob **keys;    /* the keys of `chunks`, borrowed from there */
+    size_t at, end;        /* range of `chunks` being examined, which has one file and one writer */
+    bool has_record;       /* true if the file being examined has a file record */
     bool is_any_needed;
 };
 

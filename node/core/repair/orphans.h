@@ -1,30 +1,32 @@
 /* orphans: decides which of the chunks that the filler cannot fetch are not needed. A writer that
  * fails leaves too few shards of a chunk, or heads without a body. Such a chunk is no loss, does
- * not lower the fault tolerance, and does not block a rebalance (PROTOCOL 8, "Incomplete chunks").
- */
+ * not lower the fault tolerance, and does not block a rebalance
+ * (protocol/orphaned-chunks.md#incomplete-chunks). */
 #ifndef TOYSTORE_CORE_REPAIR_ORPHANS_H
 #define TOYSTORE_CORE_REPAIR_ORPHANS_H
 
 #include "core/state/state.h"
 
-/* Why a body could not be fetched. */
+/* Why the data of a chunk could not be fetched. */
 enum unfetched_cause {
-    UNFETCHED_NOWHERE,     /* every storage node has answered */
-    UNFETCHED_ABSENT_DISK, /* the same, but one has a shard that it cannot read now */
+    UNFETCHED_NOWHERE, /* every storage node has answered, and none could supply it */
+    /* All nodes have answered, but one has a shard that it cannot read now. */
+    UNFETCHED_ABSENT_DISK,
     UNFETCHED_UNANSWERED
 };
 
 enum chunk_need {
-    CHUNK_NEEDED,      /* a file, a snapshot or an open file uses it, or that is not known */
-    CHUNK_UNPUBLISHED, /* nothing uses it, but its writer may still complete and publish it */
-    CHUNK_ABANDONING,  /* its writer has ended, but perhaps after the fetch; fetch it once more */
+    CHUNK_NEEDED,      /* a file, a snapshot or an open file uses the chunk, or that is not known */
+    CHUNK_UNPUBLISHED, /* the chunk is unused, but its writer may still complete and publish it */
+    /* The chunk's writer has ended, but perhaps after the fetch; fetch once more. */
+    CHUNK_ABANDONING,
     CHUNK_ABANDONED
 };
 
 struct unfetched {
     struct blob *key;
     enum unfetched_cause cause;
-    bool is_deleted; /* it is kept only for snapshots */
+    bool is_deleted; /* true if the chunk is deleted, and kept only for snapshots */
     enum chunk_need need;
 };
 
@@ -35,10 +37,11 @@ void orphans_free(struct orphans *orphans);
  * cannot be examined: there are too many, or an older member cannot be asked for open files. */
 bool orphans_add(struct core *core, const struct unfetched *chunk);
 
-/* Receives the added chunks with their `need`. They are borrowed. */
+/* Receives the chunks from orphans_add(), each with its `need` set. The array is borrowed. */
 typedef void orphans_done_fn(struct core *core, const struct unfetched *chunks, size_t count);
-/* Call this at the end of every pass of the filler. Returns false if no chunk was added. Otherwise
- * it calls `done` exactly once, never before it returns. */
+/* Decides which of the chunks from orphans_add() are needed. Call it at the end of every pass of
+ * the filler. Returns false if no chunk was added. Otherwise it calls `done` exactly once, never
+ * before it returns. */
 bool orphans_examine(struct core *core, orphans_done_fn *done);
 
 #endif

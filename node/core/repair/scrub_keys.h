@@ -11,15 +11,16 @@
 #include "base/buf.h"
 
 enum scrub_keys_state {
-    SCRUB_KEYS_NONE, /* no record counts as read: the pass is in token order alone */
+    SCRUB_KEYS_NONE, /* no record counts as read in key order: the scrub goes only by token */
     SCRUB_KEYS_READING,
-    SCRUB_KEYS_ENDED /* `next` counts as behind the last key */
+    SCRUB_KEYS_ENDED /* the scan in key order has passed the last key */
 };
 
-/* Zero-initialized, its state is SCRUB_KEYS_NONE. A NULL blob is the empty key. */
+/* The progress of a scrub in key order. Zeroed, its state is SCRUB_KEYS_NONE. A NULL blob is the
+ * empty key. */
 struct scrub_keys {
     enum scrub_keys_state state;
-    uint64_t count, total; /* keys that were read, and an estimate of all */
+    uint64_t count, total; /* keys read so far, and an estimate of the total */
     struct blob *next;
     struct blob *gap_from, *gap_to;
 };
@@ -28,15 +29,16 @@ struct scrub_keys {
 void scrub_keys_clear(struct scrub_keys *keys);
 /* Notes that `count` more records have been read, up to and including `last`. */
 void scrub_keys_advance(struct scrub_keys *keys, struct slice last, size_t count);
-/* Notes that a scan from `next` has failed. Moves `next` behind a prefix that is one byte shorter,
- * or clears `keys` if there is none. */
+/* Skips a corrupt range after a scan from keys->next has failed: moves `next` past a prefix that is
+ * one byte shorter, or clears `keys` if there is none. */
 void scrub_keys_skip(struct scrub_keys *keys);
 /* Returns true if the scan has ended, and has not skipped this key. */
 bool scrub_keys_cover(const struct scrub_keys *keys, struct slice key);
 bool scrub_keys_cover_all(const struct scrub_keys *keys);
 
 void scrub_keys_encode(struct buf *out, const struct scrub_keys *keys);
-/* Replaces *keys, or clears it if the bytes are malformed. */
+/* Replaces *keys with the progress that scrub_keys_encode() wrote, or clears it if `bytes` is
+ * malformed. */
 void scrub_keys_decode(struct slice bytes, struct scrub_keys *keys);
 
 #endif

@@ -1,6 +1,7 @@
-/* sum_serve: serves METHOD_SUM from the listing index. It scans 1,000 entries at a time, so that
- * other work can run in between, paced as the request says. The reply has the totals of inline
- * files, and lists the directories and the files with a file record. */
+/* sum_serve: serves METHOD_SUM, a part of a directory usage count, from the listing index. It scans
+ * 1,000 entries at a time, so that other work can run in between, paced as the request says. The
+ * reply has the totals of inline files, and lists the directories and the files with a file
+ * record. */
 #include "core/repair/sum_serve.h"
 #include "core/coord/coord_priv.h"
 #include "core/repair/entropy.h"
@@ -23,12 +24,12 @@ struct sum_serve {
     pool_handle handle;
     struct sum_pacing pacing;
     struct buf from;    /* the index key at which the next scan begins */
-    struct blob *frame; /* of the request */
+    struct blob *frame; /* received message that holds the request */
     struct sum_request ask;
-    bool all_partitions; /* the request covers every partition */
+    bool all_partitions; /* true if the request covers every partition */
     struct cursor cursor;
     uint32_t at;
-    struct slice prefix; /* the directory being read */
+    struct slice prefix; /* key prefix of the directory that is being read */
     size_t entries;
     struct sum_item item;
     struct buf directories, records, items;

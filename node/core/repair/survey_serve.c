@@ -1,6 +1,6 @@
-/* survey_serve: records the view of the question, notes the state and Merkle root of each
- * partition, and then counts the missing bodies. In this order, every head that a root stands for
- * is counted.
+/* survey_serve: answers a fault tolerance survey. It records the view of the request, notes the
+ * state and Merkle root of each partition, and then counts the missing bodies. In this order, every
+ * head that a root stands for is counted.
  *
  * A copy counts once it is on disk, so the answer then waits for a flush of what it describes. If
  * the disk is too slow for that, data that was received from other replicas counts as lacking. */
@@ -27,17 +27,18 @@ enum {
 
 struct survey_serves {
     struct pool open;
-    uint64_t flushed_us; /* all earlier changes are durable */
+    uint64_t flushed_us; /* all of this node's changes before this time are durable */
 };
 
 struct survey_serve {
     struct rpc_origin origin;
     struct survey_request request;
     struct buf partitions, hinted;
-    struct survey_hints_reply reply; /* its numbers */
+    struct survey_hints_reply reply; /* the reply's counts, while the flush is awaited */
     uint64_t measured_us;
-    uint64_t mark;        /* of all that was received until then */
-    uint64_t needed_mark; /* of what must be durable for this node to count */
+    uint64_t mark; /* position (replica/received.h) of all data received by `measured_us` */
+    /* Position up to which received data must be durable for this node to count. */
+    uint64_t needed_mark;
     struct timer timer;
 };
 

@@ -1,4 +1,4 @@
-/* survey_serve: a storage node's answer to a survey (core/move/survey.h). */
+/* survey_serve: a storage node's answer to a fault tolerance survey (core/move/survey.h). */
 #ifndef TOYSTORE_CORE_SURVEY_SERVE_H
 #define TOYSTORE_CORE_SURVEY_SERVE_H
 
