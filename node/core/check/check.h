@@ -1,6 +1,7 @@
-/* check: follows the live tree and every snapshot from names to file records, pages and
- * chunks, and reports what is lost, has too few copies, or is not referenced (PROTOCOL 19). A check
- * changes no file. It stores its result, and adds lost files to the record of losses. */
+/* check: the store's consistency check (fsck). It follows the live tree and every snapshot from
+ * names to file records, pages and chunks, and reports what is lost, has too few copies, or is not
+ * referenced (protocol/checks.md#invariants). A check changes no file. It stores its result, and
+ * adds lost files to the record of losses. */
 #ifndef TOYSTORE_CORE_CHECK_H
 #define TOYSTORE_CORE_CHECK_H
 
@@ -22,8 +23,8 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix);
 
 struct check_options {
     bool is_automatic;
-    bool continues;         /* from the checkpoint of an interrupted check, if that still counts */
-    uint64_t earlier_token; /* of the first check that the same command has lost, or 0 */
+    bool continues; /* true to resume from an interrupted check's checkpoint, if still valid */
+    uint64_t earlier_token; /* token of the first check that this command lost track of, or 0 */
 };
 /* Like check_begin(), but the check stores checkpoints, unless another of its kind is running. */
 uint64_t check_begin_lasting(struct core *core, struct slice path, struct slice prefix,
@@ -31,10 +32,12 @@ uint64_t check_begin_lasting(struct core *core, struct slice path, struct slice 
 
 struct check_result {
     struct check_summary summary;
-    const struct check_finding *findings; /* by kind and path; not all if `truncated` */
+    /* Sorted by kind and path; incomplete if summary.truncated. */
+    const struct check_finding *findings;
     size_t finding_count;
 };
-/* Returns the result, borrowed until check_end(), or NULL while the check is running. */
+/* Returns the result of check `id`, borrowed until check_end(), or NULL while the check is
+ * running. */
 const struct check_result *check_result(struct core *core, uint64_t id);
 /* Ends a check, and keeps its checkpoint for the next one. */
 void check_end(struct core *core, uint64_t id);
@@ -43,10 +46,10 @@ void check_end_reported(struct core *core, uint64_t id);
 
 /* The stored result of the last check of the whole store, as this node has last read it. */
 struct last_check {
-    bool known;                   /* it has been read */
-    struct check_summary summary; /* of the last complete check; time_s 0: there was none */
-    uint64_t removed;             /* members that had been removed by force before that check */
-    uint64_t failed_s;            /* when a later check ended with `problem`; 0: none has */
+    bool known;                   /* true once this node has read the stored result */
+    struct check_summary summary; /* result of the last complete check; time_s 0: there was none */
+    uint64_t removed;             /* number of members removed by force before that check */
+    uint64_t failed_s; /* time at which a later check failed with `problem`; 0: none has */
     char problem[300];
 };
 const struct last_check *last_check(const struct core *core);

@@ -1,4 +1,4 @@
-/* check_priv: what the files of this folder share.
+/* check_priv: types and functions shared by the files of the consistency check.
  *
  * A *view* is the live tree or one snapshot. A set of views is a bit mask, so one pass over the
  * store checks them all. A *suspect* is something wrong that every pass so far has seen.
@@ -26,7 +26,7 @@ enum { CHECK_PASSES = 3, CHECK_RETRY_MS = 1000, CHECK_TRIES = 5, CHECK_TIMEOUT_M
 
 struct check;
 
-/* The failures in a row of one request; see check_may_retry(). Zero it after a success. */
+/* Consecutive failures of one request; see check_may_retry(). Zero it after a success. */
 struct check_retry {
     unsigned failures;
     uint64_t until_us;
@@ -35,14 +35,17 @@ struct check_retry {
 /* ---- views.c ---- */
 
 struct snapshot_views {
-    struct history_settings settings; /* with only the sealed snapshots */
+    /* Copy of the snapshot settings, with only the sealed snapshots. */
+    struct history_settings settings;
     struct retention plan;
-    view_set all, complete; /* both include the live tree */
+    /* Masks of views. `all` has the live tree and every snapshot; `complete` omits the snapshots
+     * that do not show transient files. */
+    view_set all, complete;
 };
 
-/* A version of a key, and the views that show it. */
+/* A version of a key, and the views (live tree or snapshots) that show it. */
 struct shown {
-    const struct version *version; /* NULL with OLD_VERSION_LOST */
+    const struct version *version; /* the version shown; NULL if `how` is OLD_VERSION_LOST */
     enum old_version_result how;
     view_set views;
 };
@@ -53,12 +56,13 @@ struct shown_list {
 };
 
 void views_init(struct snapshot_views *views, const struct history_settings *settings);
-/* Returns the live tree and the snapshots at or after the logical time `at_us`. */
+/* Returns the mask of the live tree and of the snapshots at or after the logical time `at_us`. */
 view_set views_since(const struct snapshot_views *views, uint64_t at_us);
-/* Returns those of the views that `current` still lists. */
+/* Returns the mask of the live tree and of the snapshots in `views` that the settings `current`
+ * still list. */
 view_set views_still_listed(const struct snapshot_views *views,
                             const struct history_settings *current);
-/* Lists the versions of `record` that any view shows, without tombstones. */
+/* Lists the versions of `record` that the live tree or any snapshot shows, without tombstones. */
 void views_show(const struct snapshot_views *views, struct arena *arena, struct slice key,
                 const struct record *record, struct shown_list *ret);
 /* Appends the names of the snapshots in `set` to a list of BYTES. Returns their number. */
@@ -71,10 +75,11 @@ struct scan_source {
     struct blob *frame;
     struct cursor items;
     uint32_t items_left;
-    struct scan_item head; /* with `has_head`: its first key that has not been passed */
+    struct scan_item head; /* the node's next unconsumed key; valid if `has_head` */
     bool has_head;
-    enum { SOURCE_IDLE, SOURCE_ASKED, SOURCE_ENDED } state; /* ENDED: it has no further page */
-    struct slice next;                                      /* in `frame` */
+    /* SOURCE_ENDED: the node has no further page of keys. */
+    enum { SOURCE_IDLE, SOURCE_ASKED, SOURCE_ENDED } state;
+    struct slice next; /* key at which the node's next page starts; points into `frame` */
     uint64_t asked_us;
     struct check_retry retry;
 };
@@ -84,35 +89,36 @@ enum stream_id { STREAM_OF_NAMES, STREAM_OF_RECORDS, STREAM_OF_PAGES, STREAM_OF_
 struct scan_stream {
     struct scan_source *sources;
     size_t source_count;
-    struct buf from;  /* the position; smaller keys have been passed */
-    struct buf taken; /* the last key that was taken; the next one is greater */
+    struct buf from;  /* position of the scan; smaller keys have been consumed or skipped */
+    struct buf taken; /* last key consumed by stream_take(); the next one is greater */
     const char *to;
 };
 
-/* What the nodes have of one key. */
+/* The copies of one key, combined from the scans of all storage nodes. */
 struct scanned {
     struct slice key;
-    unsigned copies;      /* readable ones, of the newest version */
-    unsigned absent;      /* bodies on disks that may return */
-    unsigned corrupt;     /* records of replicas that cannot be read */
-    struct record record; /* of a mutable key: the merge */
-    uint64_t size;        /* of an immutable key, as are the next two */
+    unsigned copies;      /* number of readable copies of the newest version */
+    unsigned absent;      /* copies whose chunk data is on a missing disk that may return */
+    unsigned corrupt;     /* number of replicas whose record cannot be read */
+    struct record record; /* for a mutable key, the merge of all nodes' records */
+    uint64_t size; /* size in bytes; like `stripe` and `deleted`, only set for an immutable key */
     unsigned stripe;
     bool deleted;
 };
 
 enum stream_state { STREAM_HAS_KEY, STREAM_WAITS, STREAM_AT_END };
 
-/* Positions a stream, of which no request may be in progress, at the range [from, to). */
+/* Positions a merged scan at the key range [from, to). None of its requests may be in progress. */
 void stream_open(struct check *check, enum stream_id id, const char *from, const char *to);
 void stream_free(struct scan_stream *stream);
-/* Passes all keys before `key`. Never moves backwards. */
+/* Skips all keys of the scan before `key`. Never moves backwards. */
 void stream_seek(struct scan_stream *stream, struct slice key);
-/* Finds the next key. After STREAM_WAITS, check_continue() is called when there is news. */
+/* Finds the scan's next key without consuming it. After STREAM_WAITS, check_continue() is called
+ * when a node has replied. */
 enum stream_state stream_peek(struct core *core, struct check *check, enum stream_id id,
                               struct slice *ret_key);
-/* Takes the key that stream_peek() has just returned. The result borrows from `arena`, and from the
- * stream until its next peek. */
+/* Consumes the key that stream_peek() has just returned, and describes its copies in *ret. The
+ * result borrows from `arena`, and from the stream until its next peek. */
 void stream_take(struct core *core, struct check *check, enum stream_id id, struct arena *arena,
                  struct slice key, struct scanned *ret);
 /* Returns the number of copies or shards that the key should have. */
@@ -127,8 +133,9 @@ struct fetches {
     size_t open;
 };
 
-/* Returns the state of a key's value, and requests the value if that is new. After FETCH_WAITS,
- * check_continue() is called when there is news. The value stays until fetch_drop(). */
+/* Returns the state of the read of `key`, and starts that read at the first call. After
+ * FETCH_WAITS, check_continue() is called when the read has advanced. The value stays until
+ * fetch_drop(). */
 enum fetch_state fetch_value(struct core *core, struct check *check, struct slice key,
                              struct blob **ret_value);
 void fetch_drop(struct check *check, struct slice key);
@@ -138,22 +145,24 @@ void fetch_pool_init(struct pool *pool, size_t checks_max);
 /* ---- directories.c: the tree of directories in all views ---- */
 
 struct directories {
-    struct directory_table table; /* of the last pass that has been resolved */
-    struct op_id locations;       /* a digest of the versions of all location records */
-    /* The directory whose entries are being read, and what is not yet among the facts. */
+    struct directory_table table; /* directory graph, as of the last pass that was resolved */
+    struct op_id locations;       /* digest of the versions of all directory location records */
+    /* Key prefix of the directory being scanned, and its totals and version entries that have not
+     * yet been added to SORTER_DIRECTORIES. */
     struct buf prefix;
     struct entry_counts counts;
     struct buf version_entries;
 };
 
-/* Makes the directory whose entries are below `prefix` the one that is being read. */
+/* Makes the directory with the key prefix `prefix` the one whose entries are being counted. */
 void directories_enter(struct check *check, struct slice prefix);
 void directories_note_location(struct check *check, struct slice key,
                                const struct version *location);
-/* In a job: builds the table, computes `reached` and `in_scope`, counts the files, and notes the
- * directories that are unreachable or have several names. */
+/* In a job (may block): builds the directory graph, computes each node's `reached` and `in_scope`,
+ * counts the files, and notes the directories that are unreachable or have several names. */
 void directories_resolve(struct check *check);
-/* In a job. */
+/* In a job (may block): finds the annex of this kind (a hidden directory, rules/annex.h) of the
+ * directory with the key prefix `owner_prefix`. Returns false if there is none. */
 bool directories_find_annex(struct directory_table *table, struct slice owner_prefix,
                             enum annex_kind kind, struct directory_node *ret);
 /* In a job: writes the path that `node` has in one of `views`, by preference the live tree, and
@@ -164,37 +173,37 @@ void directories_free(struct directories *directories);
 
 /* ---- versions.c: version lists and their data files ---- */
 
-/* Remembers the live version of an entry that is being read, if it may be a list or a data file. */
+/* Records the live version of a directory entry, if it may be an S3 version list or data file. */
 void versions_note_entry(struct directories *directories, const struct version *entry);
-/* In a job: notes the slots of `bucket`, which may be any directory, that lack data files or
- * lists. */
+/* In a job (may block): reports as suspects the slots (groups of object keys, by hash) of `bucket`
+ * that lack data files or version lists. `bucket` may be any directory. */
 void versions_compare(struct check *check, const struct directory_node *bucket);
 
 /* ---- references.c ---- */
 
-/* A directory entry that needs a key of the file `file`. */
+/* A directory entry that refers to the record or to a chunk of the file `file`. */
 struct reference {
     struct op_id file;
-    struct op_id
-        copy; /* not zero: it needs this chunk, a copy of an old version; else the record */
+    /* Chunk with a copy of the old version that the entry needs; zero: it needs the file record. */
+    struct op_id copy;
     view_set views;
     enum {
         NAME_IS_LINK,
-        NAME_IS_SIBLING, /* needs the record, which need not list it */
-        NAME_IS_CHANGING /* in a rename or a promotion: may refer to the file, or not */
+        NAME_IS_SIBLING, /* a conflict version: needs the file record, which need not list it */
+        NAME_IS_CHANGING /* being renamed or promoted: may or may not refer to the file */
     } role;
-    bool is_wanted;      /* it is in the scope of the check, or may be */
-    struct slice entry;  /* its key */
-    struct slice suffix; /* that a conflict file has after its name */
+    bool is_wanted;      /* true if the entry is, or may be, in the checked directory */
+    struct slice entry;  /* key of the directory entry */
+    struct slice suffix; /* text that follows the entry's name if it is a conflict file */
 };
 
-/* An op id as the key of a sorter, with the order of op_id_compare(). */
+/* Size of an op id encoded as a sort key, which sorts like op_id_compare(). */
 enum { OP_KEY_SIZE = SESSION_SIZE + sizeof(uint64_t) };
 struct slice op_key(uint8_t bytes[OP_KEY_SIZE], const struct op_id *op);
 struct op_id op_of_key(const uint8_t *bytes);
 
 void reference_add(struct sorter *sorter, struct slice key, const struct reference *reference);
-/* Decodes the value of such a record, and borrows from it. */
+/* Decodes a sorter value written by reference_add(). The result borrows from `value`. */
 struct reference reference_of(struct slice value);
 /* In a job, after directories_resolve(): moves the references that were found to
  * SORTER_REFERENCES, each with only the views that reach its directory. */
@@ -202,7 +211,8 @@ void references_sort(struct check *check);
 
 /* ---- names.c ---- */
 
-/* Opens the stream of check->name_range, behind the key `after` unless that is empty. */
+/* Opens the scan of directory entries in check->name_range, after the key `after` unless that is
+ * empty. */
 void check_names_begin(struct check *check, struct slice after);
 /* Reads directory entries until it has to wait. Returns true once all have been read. */
 bool check_names_continue(struct core *core, struct check *check);
@@ -212,22 +222,26 @@ bool check_names_continue(struct core *core, struct check *check);
 struct file_version {
     struct op_id op;
     view_set views;
-    struct blob *value; /* NULL: it is in the chunk `copy`. Once it is read: only its extents */
+    /* The file record, cut down to its extents once read; NULL: it is in the chunk `copy`. */
+    struct blob *value;
     struct op_id copy;
     bool is_read;
-    struct file_pieces pieces; /* `extents`, and the size of `patches` */
+    /* The parsed record; only `extents` and the size of `patches` are set. */
+    struct file_pieces pieces;
 };
 
-/* A chunk or page that a version refers to. */
+/* A chunk or extent page that a version of a file refers to. */
 struct part {
     struct op_id name;
-    view_set views;      /* that cannot be read without it; 0: newer extents hide all of it */
-    view_set unreadable; /* those of the views for which the page is missing or not intact */
+    /* Live tree and snapshots that need this part; 0: newer extents hide all of it. */
+    view_set views;
+    view_set unreadable; /* subset of `views` for which the page is missing or corrupt */
 };
 
 enum { PAGES_AHEAD = 8 };
 
-/* A row that refers to a page, and the views that have that row. */
+/* An index row that refers to an extent page, and the views (live tree, snapshots) with that
+ * row. */
 struct wanted_page {
     uint8_t row[FILE_INDEX_SIZE];
     view_set views;
@@ -237,20 +251,22 @@ struct file_parts {
     enum { PARTS_RECORDS, PARTS_PAGES, PARTS_COMPLETE } step;
     struct file_version *versions;
     size_t version_count;
-    unsigned height;                       /* of the pages that are being read */
-    uint32_t lower_heights;                /* a bit for each height in SORTER_LOWER_ROWS */
-    struct wanted_page ahead[PAGES_AHEAD]; /* taken from SORTER_PAGE_ROWS */
+    unsigned height;        /* level of the extent tree whose pages are being read */
+    uint32_t lower_heights; /* bit mask of the tree levels that have rows in SORTER_LOWER_ROWS */
+    struct wanted_page ahead[PAGES_AHEAD]; /* next pages to read, taken from SORTER_PAGE_ROWS */
     size_t ahead_count;
-    uint64_t chunk_records, merged_chunks; /* in SORTER_CHUNKS: now, and after the last merge */
-    view_set unreadable;                   /* views whose record cannot be read or decoded */
+    /* Records in SORTER_CHUNKS: now, and after duplicates were last merged. */
+    uint64_t chunk_records, merged_chunks;
+    view_set unreadable; /* live tree and snapshots whose file record cannot be read or decoded */
     bool has_unreadable_page;
 };
 
-/* Reads the file's copies and pages, and fills SORTER_PAGES and SORTER_CHUNKS. Returns true once
- * they are complete; otherwise check_continue() is called when there is news. */
+/* Reads the current file's copied old versions and extent pages, and fills SORTER_PAGES and
+ * SORTER_CHUNKS. Returns true once they are complete; otherwise check_continue() is called
+ * later. */
 bool extents_continue(struct core *core, struct check *check);
-/* Completes `part` as the next page or chunk that the versions need, depending on the stream. Zero
- * `part` to get the one after it. */
+/* Fills `part` with the next page or chunk (as stream `id` selects) that the current file's
+ * versions need. Zero `part` to get the one after it. */
 enum stream_state extents_next_part(struct core *core, struct check *check, enum stream_id id,
                                     struct part *part);
 /* Frees the parts of the current file, and clears their sorters. */
@@ -258,11 +274,11 @@ void file_parts_free(struct check *check);
 
 /* ---- files.c ---- */
 
-/* A name that needs a chunk of the file. */
+/* A directory entry whose old version is stored in a chunk of the file. */
 struct needed_copy {
     struct needed_copy *next;
     struct op_id name;
-    view_set views; /* 0: the chunk has been seen */
+    view_set views; /* snapshots that need the chunk; 0 once the scan has seen the chunk */
     struct slice entry;
 };
 
@@ -284,18 +300,22 @@ struct checked_file {
     } step;
     struct op_id id;
     bool is_wanted;
-    /* The names that need its record are in SORTER_FILE_NAMES. */
+    /* Views (live tree, snapshots) in which a name may refer to the file, and in which one
+     * certainly does. The names themselves are in SORTER_FILE_NAMES. */
     view_set named, certainly_named;
-    struct buf live_names; /* struct live_name */
+    struct buf live_names; /* the file's names in the live tree, as an array of struct live_name */
     struct needed_copy *copies;
     struct arena arena;
     struct file_parts parts;
-    struct part needed;     /* the least that the versions need and that has not been compared */
-    bool has_unreferenced;  /* in the previous pass */
-    bool may_use_any_chunk; /* a record or page is unreadable, or the file is new or open */
+    /* First page or chunk that the file needs and that the scan has not yet matched. */
+    struct part needed;
+    bool has_unreferenced; /* true if the previous pass found an unreferenced chunk of the file */
+    /* True if no chunk can be proved unused: a record or page is unreadable, or the file is new or
+     * open. */
+    bool may_use_any_chunk;
 };
 
-/* Opens the streams, behind check->last_file unless that is zero. */
+/* Opens the scans of file records, pages and chunks, after check->last_file unless that is zero. */
 void check_files_begin(struct check *check);
 /* Checks files until it has to wait. Returns true once all have been checked. */
 bool check_files_continue(struct core *core, struct check *check);
@@ -305,7 +325,8 @@ void checked_file_free(struct check *check);
 
 /* Returns true if the version was put within `age_us` of now, by the cluster's clock. */
 bool version_is_recent(const struct core *core, const struct version *version, uint64_t age_us);
-/* Compares the names that the live version of a file record lists with those that were found. */
+/* Compares the hard links that the live version of a file record lists with the names that the scan
+ * has found. */
 void links_compare(const struct core *core, struct check *check, struct slice key,
                    const struct version *record);
 
@@ -313,41 +334,47 @@ void links_compare(const struct core *core, struct check *check, struct slice ke
 
 struct suspect {
     enum check_kind kind;
-    struct slice key; /* with `kind` and `version`, what identifies it from pass to pass */
+    /* Affected key; with `kind` and `version`, identifies the problem across passes. */
+    struct slice key;
     struct op_id version;
-    struct op_id file;  /* with which it was found, or zero */
-    struct slice entry; /* the name that it concerns; empty: all names of `file` */
+    struct op_id file;  /* id of the file with which the problem was found, or zero */
+    struct slice entry; /* key of the affected directory entry; empty: all names of `file` */
     view_set views;
     uint64_t have, want;
-    unsigned pass; /* that has recorded it; set by suspect_of() */
+    unsigned pass; /* number of the pass that recorded the problem; set by suspect_of() */
 };
 
 struct suspects {
-    uint64_t counts[CHECK_KINDS]; /* of what the first pass has noted */
+    uint64_t counts[CHECK_KINDS]; /* problems that the first pass has noted, by kind */
     bool overflowed[CHECK_KINDS];
-    struct op_id last_file; /* of the last suspect that was noted */
-    /* The outcome of the last pass. */
+    struct op_id last_file; /* file id of the problem that was noted last */
+    /* Number of problems that remained after the last pass. */
     uint64_t confirmed;
-    int settle_ms;   /* for which they must last after the first pass; -1: there are none */
-    uint8_t *filter; /* a Bloom filter of their identities and files */
+    /* Time after the first pass for which the problems must persist; -1: none remain. */
+    int settle_ms;
+    uint8_t *filter; /* Bloom filter of the remaining problems and their file ids */
     size_t filter_size;
 };
 
-/* Notes something wrong. After the first pass, this only confirms a suspect. Copies `seen`. */
+/* Records a possible problem, and copies `seen`. After the first pass, this only confirms a problem
+ * that the earlier passes have seen. */
 void suspect_note(struct check *check, const struct suspect *seen);
-/* Notes what is wrong with the copies of a key, if anything. `like` has the other fields. */
+/* Records a possible problem if a key lacks copies. `like` supplies the other fields of the
+ * suspect. */
 void suspect_note_copies(const struct core *core, struct check *check,
                          const struct scanned *scanned, struct suspect like);
-/* Clears any suspicion that nothing refers to this chunk, whichever of the two is noted first. */
+/* Marks `chunk` as referenced, which cancels any report that it is unreferenced, whether that
+ * report came earlier or comes later. */
 void suspects_note_referenced(struct check *check, struct slice chunk);
-/* Notes a name of a file that has a suspect. */
+/* Records a name of a file that has a possible problem, so that the finding can show its path. */
 void suspects_note_name(struct check *check, const struct reference *name);
-/* After the first pass: returns false only if the file has no suspect. */
+/* Returns false only if `file` has no possible problem on record. Valid after the first pass. */
 bool suspects_may_have_file(const struct suspects *suspects, const struct op_id *file);
 /* In a job: drops the suspects that this pass has not seen. SORTER_SUSPECTS then has, file by file,
  * the remaining suspects and after them the names. Each record's key begins with op_key(). */
 void suspects_end_pass(struct check *check);
-/* If true, the record is for reference_of(), and otherwise for suspect_of(), which borrows. */
+/* Returns true if a record of SORTER_SUSPECTS is a name, which reference_of() decodes. Otherwise
+ * suspect_of() decodes it, and borrows from it. */
 bool suspect_record_is_name(struct sorter_record record);
 struct suspect suspect_of(struct sorter_record record);
 void suspects_clear(struct check *check);
@@ -357,45 +384,50 @@ void suspects_clear(struct check *check);
 /* A session that has created, or last written, the record of a file without a name. */
 struct file_writer {
     struct session session;
-    struct slice mount; /* its name, if it was retired because it was silent */
-    uint64_t grace_us;  /* that it still has to return */
+    struct slice mount; /* name of the mount, if its session was retired for being silent */
+    uint64_t grace_us;  /* time that the mount has left to return and name the file */
     struct file_writer *next_unread;
 };
 
 struct silent_mounts {
     struct arena arena;
-    struct map by_session; /* of struct file_writer */
+    struct map by_session; /* session -> struct file_writer */
     struct file_writer *unread;
-    bool all_answer; /* every mount that is not retired is known, and has answered */
+    bool all_answer; /* true if every mount that is not retired is known, and has answered */
 };
 
-/* If the suspect is a file without a name, adds its writers to `unread`, up to a limit. */
+/* If `suspect` is a file without a name, queues the sessions that wrote it for
+ * silent_mounts_read(), up to a limit. */
 void silent_mounts_note(struct check *check, const struct suspect *suspect);
-/* Finds out which of those writers may return, and then calls check_continue(). */
+/* Finds out which of the queued writers of nameless files may still return, and then calls
+ * check_continue(). */
 void silent_mounts_read(struct core *core, struct check *check);
-/* If the suspect is a file without a name, gives its finding the silent mount and its grace.
- * Returns false if its writers were beyond the limit. */
+/* If `suspect` is a file without a name, adds to `finding` the silent mount that wrote it and that
+ * mount's remaining grace period. Returns false if silent_mounts_note() had no space for its
+ * writers. */
 bool silent_mounts_describe(const struct check *check, const struct suspect *suspect,
                             struct check_finding *finding);
 void silent_mounts_free(struct silent_mounts *silent);
 
 /* ---- findings.c ---- */
 
-/* In a job: turns the suspects into findings, for the views in check->listed. */
+/* In a job (may block): turns the confirmed problems into findings, for the views in
+ * check->listed. */
 void findings_make(struct check *check);
-/* After that job has succeeded: completes check->result. */
+/* Completes check->result. Call it after findings_make() has succeeded. */
 void findings_publish(struct check *check);
 
 /* ---- lost_files.c, last_check.c: a function that stores then calls check_continue() ---- */
 
-/* Notes a lost file for lost_files_record(). `key` is that of what is lost. */
+/* Notes a lost file for lost_files_record(). `key` is the key of the lost record or chunk. */
 void lost_files_note(struct check *check, struct slice key, struct slice path, bool is_live);
 void lost_files_record(struct core *core, struct check *check);
 void last_check_store(struct core *core, struct check *check);
-/* Reads the stored result, and then answers `origin`, which may be NULL. */
+/* Reads the stored result of the last check, and then replies to `origin` unless that is NULL. */
 void last_check_read(struct core *core, const struct rpc_origin *origin);
 void last_check_pool_init(struct pool *reads);
-/* A strict get and a durable, unconditional put of an internal key. */
+/* check_get() reads an internal key by strict quorum; check_put() writes one durably and
+ * unconditionally. */
 void check_get(struct core *core, const char *key, ask_done_fn *done, uint64_t handle);
 void check_put(struct core *core, const char *key, struct slice value, ask_done_fn *done,
                uint64_t handle);
@@ -403,17 +435,18 @@ void check_put(struct core *core, const char *key, struct slice value, ask_done_
 /* ---- jobs.c ---- */
 
 enum sorter_id {
-    SORTER_DIRECTORIES,        /* the facts for the table of directories */
-    SORTER_COPIED_DIRECTORIES, /* see names.c */
-    SORTER_FOUND_REFERENCES,   /* in the order in which they were found */
-    SORTER_REFERENCES,         /* by FILEID */
-    SORTER_FILE_NAMES,         /* of the current file: references */
-    SORTER_CHUNKS,             /* of the current file: the views that need each chunk */
-    SORTER_PAGES,              /* likewise for each page that has been read */
-    SORTER_PAGE_ROWS,          /* of the current file: the rows of the unread pages */
-    SORTER_LOWER_ROWS,         /* those of them that wait for a later round; see extents.c */
+    SORTER_DIRECTORIES, /* input for building the directory graph */
+    /* Old versions of directories that are stored in chunks; see names.c. */
+    SORTER_COPIED_DIRECTORIES,
+    SORTER_FOUND_REFERENCES, /* entries that refer to files, in scan order */
+    SORTER_REFERENCES,       /* entries that refer to files, sorted by FILEID */
+    SORTER_FILE_NAMES,       /* entries that refer to the current file */
+    SORTER_CHUNKS,           /* the current file's chunks, with the views that need each */
+    SORTER_PAGES,      /* the current file's pages read so far, with the views that need each */
+    SORTER_PAGE_ROWS,  /* index rows of the current file's unread pages */
+    SORTER_LOWER_ROWS, /* index rows of unread pages on lower tree levels; see extents.c */
     SORTER_SUSPECTS,
-    SORTER_SUSPECT_FILES, /* by FILEID: whether it has an unreferenced chunk */
+    SORTER_SUSPECT_FILES, /* files with problems, by FILEID: whether a chunk is unreferenced */
     SORTERS
 };
 
@@ -421,37 +454,39 @@ struct check_job {
     struct scratch_job base;
     void (*work)(struct check *check);
     bool is_running;
-    bool has_file; /* which the driver must delete */
+    bool has_file; /* true if a scratch file may exist, which the driver must delete */
     char problem[220];
 };
 
 void check_scratch_init(const struct core *core, struct check *check);
 /* Runs `work` on another thread, and then calls check_continue(). */
 void check_start_job(struct core *core, struct check *check, void (*work)(struct check *check));
-/* Returns true if each sorter can take some records, or return one. Otherwise it has started a job,
- * and the caller must return without using the check. */
+/* Returns true if each external sorter can accept or return records without blocking. Otherwise it
+ * has started a background job, and the caller must return without using the check. */
 bool check_sorters_ready(struct core *core, struct check *check);
 void check_delete_file(struct core *core, struct check *check);
 
 /* ---- checkpoint.c, checkpoint_slots.c ---- */
 
-/* Each kind of check has one lasting file. */
+/* Each kind of check has one slot: a scratch file that survives restarts, and holds its
+ * checkpoint. */
 enum checkpoint_slot { SLOT_AUTOMATIC, SLOT_WHOLE, SLOT_DIRECTORY, SLOTS, SLOT_NONE = SLOTS };
 
 enum pass_half { HALF_NAMES, HALF_FILES };
 
-/* What decides whether a check may continue from a checkpoint. */
+/* The header of a checkpoint, which decides whether a check may resume from it. */
 struct checkpoint_head {
-    uint64_t format; /* see checkpoint.c */
-    uint64_t scope;  /* a hash of the node, the path and the prefix */
+    uint64_t format; /* hash that identifies the checkpoint's encoding; see checkpoint.c */
+    uint64_t scope;  /* hash of the node id, and of the checked directory's path and key prefix */
     uint64_t token;
     struct job_times times;
     uint32_t layout_oldest, layout_newest;
     uint64_t removed;
-    /* When the check began: */
-    uint64_t damage;     /* see writers_damage_reply; DAMAGE_UNKNOWN */
-    struct op_id losses; /* the version of the record of losses */
-    bool awaited_merge;  /* see check_awaits_merge() */
+    /* Corrupt or missing records, chunks and partitions on all nodes when the check began, or
+     * DAMAGE_UNKNOWN. */
+    uint64_t damage;
+    struct op_id losses; /* version of the record of losses when the check began */
+    bool awaited_merge;  /* result of check_awaits_merge() when the check began */
 };
 #define DAMAGE_UNKNOWN UINT64_MAX
 
@@ -459,18 +494,19 @@ struct checkpoint {
     enum checkpoint_slot slot;
     struct check_options options;
     enum {
-        FILE_UNCLAIMED, /* an ended check may still be using it */
-        FILE_FOREIGN,   /* it has what an earlier check has left */
+        FILE_UNCLAIMED, /* an ended check may still be using the checkpoint file */
+        FILE_FOREIGN,   /* the file holds the data of an earlier check */
         FILE_OWN,
         FILE_DISCARDED
     } file;
-    struct checkpoint_head head;            /* of this check */
-    struct buf image;                       /* that has been loaded, or is being saved */
-    uint64_t earlier_work_us, earlier_keys; /* of the check that it continues */
+    struct checkpoint_head head; /* header of this check's own checkpoints */
+    struct buf image;            /* encoded checkpoint that has been loaded, or is being saved */
+    /* Time worked and keys scanned by the check that this one resumes. */
+    uint64_t earlier_work_us, earlier_keys;
     int save_error;
-    uint64_t keys, saved_keys; /* taken from the streams: by now, and by the last checkpoint */
+    uint64_t keys, saved_keys; /* keys scanned so far, and as of the last checkpoint */
     enum pass_half saved_half;
-    unsigned saves; /* by this process */
+    unsigned saves; /* number of checkpoints that this process has saved */
     bool has_continued;
     bool is_reported;
 };
@@ -480,22 +516,27 @@ struct checkpoint {
 bool checkpoint_save_if_due(struct core *core, struct check *check, enum pass_half half);
 /* Call this after each job of the check. */
 void checkpoint_on_job_end(struct core *core, struct check *check);
-/* In a job: reads the checkpoint of a lasting file. `ret` stays empty unless it is intact. */
+/* In a job: reads the checkpoint in a slot's scratch file. `ret` stays empty unless it is
+ * intact. */
 void checkpoint_read_file(struct scratch_file *file, struct buf *ret);
-/* Returns false if such an image is empty or too old for any check. */
+/* Returns false if the encoded checkpoint `image` is empty, or too old for any check to resume
+ * from. */
 bool checkpoint_is_fresh(const struct core *core, const struct buf *image);
-/* Drops the loaded checkpoint unless this check may want it. */
+/* Discards the loaded checkpoint unless this check may be able to resume from it. */
 void checkpoint_on_loaded(const struct core *core, struct check *check);
-/* Records what a new check starts from. `damage` is that of all nodes. */
+/* Records the cluster's state at the start of a check in its checkpoint header. `damage` is the
+ * number of corrupt or missing items on all nodes. */
 void checkpoint_note_start(const struct core *core, struct check *check, uint64_t damage);
 enum checkpoint_verdict {
     CHECKPOINT_USABLE,
-    CHECKPOINT_DAMAGED_SINCE, /* usable once the nodes have repaired that */
+    CHECKPOINT_DAMAGED_SINCE, /* usable once the nodes have repaired the damage found since */
     CHECKPOINT_USELESS
 };
-/* Judges the loaded checkpoint, after checkpoint_note_start(). */
+/* Decides whether the check can resume from the loaded checkpoint. Call it after
+ * checkpoint_note_start(). */
 enum checkpoint_verdict checkpoint_judge(const struct core *core, const struct check *check);
-/* Loads a usable checkpoint into a new check. With HALF_NAMES, it has opened the stream. */
+/* Restores a new check from a usable checkpoint, and returns the half of the pass at which it
+ * resumes. For HALF_NAMES, the scan is already open. */
 enum pass_half checkpoint_restore(const struct core *core, struct check *check);
 /* Returns for how long a check that has continued from a checkpoint was interrupted; else 0. */
 uint64_t checkpoint_paused_us(const struct core *core, const struct check *check);
@@ -508,10 +549,10 @@ struct slot_state {
     bool discards;
 };
 
-/* Gives the check its lasting file, or none. Returns false if it must wait for that;
- * check_continue() is then called. */
+/* Gives the check the checkpoint file of its kind, or none if another check has it. Returns false
+ * if the check must wait for the file; check_continue() is then called later. */
 bool slot_claim(struct core *core, struct check *check);
-/* In a job: deletes the checkpoint, and empties the lasting file. */
+/* In a job (may block): deletes the check's checkpoint, and empties its scratch file. */
 void slot_discard(struct check *check);
 /* Returns true if it has started a job that deletes the checkpoint of an ended check. */
 bool slot_discard_if_useless(struct core *core, struct check *check);
@@ -524,27 +565,28 @@ void slots_clean(struct core *core);
 struct check {
     struct operation operation;
     struct timer timer, abandon;
-    struct arena arena; /* for what lasts as long as the check */
+    struct arena arena; /* allocations that last as long as the check */
     struct slice path, prefix;
-    bool is_ended;          /* it waits only for check_release() */
-    uint64_t token;         /* its name for a command, which may come back on another connection */
-    uint64_t conn;          /* of that command, or 0 */
-    uint64_t not_before_us; /* of the next request */
+    bool is_ended;          /* true if the check is over, and only waits for check_release() */
+    uint64_t token;         /* id by which a command finds the check, even after it reconnects */
+    uint64_t conn;          /* connection of the command that follows the check, or 0 */
+    uint64_t not_before_us; /* earliest time for the check's next request */
     uint64_t first_pass_ended_us;
-    uint64_t began_us, progress_us, progress; /* see check_on_progress() */
+    /* Start time, time of the last progress, and count of check_on_progress() calls. */
+    uint64_t began_us, progress_us, progress;
     unsigned pass, repeats;
-    struct check_retry retry;              /* of the steps that make one request at a time */
-    uint32_t layout_oldest, layout_newest; /* when the pass began */
-    uint64_t removed;                      /* members removed by force, when the check began */
+    struct check_retry retry; /* failures of the steps that make one request at a time */
+    uint32_t layout_oldest, layout_newest; /* numbers of the live layouts when the pass began */
+    uint64_t removed; /* number of members removed by force when the check began */
     node_id *nodes;
     size_t node_count;
-    struct map writers; /* the sessions that may still write; a set */
+    struct map writers; /* set of the sessions that may still write */
     uint64_t keys_total, keys_read;
 
     struct snapshot_views views;
     struct scan_stream streams[STREAMS];
     unsigned name_range;
-    struct op_id last_file; /* that this pass has begun */
+    struct op_id last_file; /* id of the last file that this pass has begun to check */
     struct checkpoint checkpoint;
     struct scratch scratch;
     struct sorter sorters[SORTERS];
@@ -555,70 +597,76 @@ struct check {
     struct suspects suspects;
     struct silent_mounts silent;
 
-    view_set listed;     /* the views that still exist at the end */
-    struct buf findings; /* struct check_finding */
+    view_set listed;     /* the live tree, and the snapshots that still exist when the check ends */
+    struct buf findings; /* array of struct check_finding */
     struct check_result result;
-    struct map lost_files; /* see lost_files_note() */
+    struct map lost_files; /* files to add to the record of losses; see lost_files_note() */
     bool has_read_losses;
     char problem[300];
 };
 
 struct schedule_state {
     struct timer tick;
-    uint64_t read_due_us; /* of the last check's result */
+    uint64_t read_due_us; /* when to reread the stored result of the last check */
     bool has_asked_since;
-    uint64_t since_s;    /* when this node first knew of no check; 0: not loaded */
-    uint64_t settled_us; /* since when no partition has been moving, and no chunk */
+    uint64_t since_s;    /* when this node first found that no check had run; 0: not loaded yet */
+    uint64_t settled_us; /* since when no partition has been rebalancing and no chunk fetched */
     struct fetch_sample {
-        node_id node; /* 0: no check is waiting for a node that fetches chunks */
+        node_id node; /* node whose chunk fetches delay the automatic check; 0: none */
         uint64_t chunks, taken_us;
     } fetching;
     enum attempt_step {
         ATTEMPT_NONE,
-        ATTEMPT_SURVEYING, /* whether a node is fetching chunks */
-        ATTEMPT_READING,   /* the cluster's last attempt */
-        ATTEMPT_RECORDING, /* a new one */
-        ATTEMPT_RECORDED,  /* its check may begin */
+        ATTEMPT_SURVEYING, /* asking whether any node is fetching chunks */
+        ATTEMPT_READING,   /* reading the record of the cluster's last attempt */
+        ATTEMPT_RECORDING, /* writing the record of a new attempt */
+        ATTEMPT_RECORDED,  /* the attempt is recorded, so its check may begin */
         ATTEMPT_RUNNING,
-        ATTEMPT_RENEWING, /* it runs, and its time is being recorded */
-        ATTEMPT_ENDING    /* its outcome is being recorded */
+        ATTEMPT_RENEWING, /* the check runs, and the time in its record is being updated */
+        ATTEMPT_ENDING    /* writing the check's outcome to the record */
     } step;
-    struct check_attempt attempt; /* as this node has last read or written it */
-    uint32_t failures;            /* that the running attempt has begun with, itself included */
+    /* The cluster's last automatic check attempt, as last read or written here. */
+    struct check_attempt attempt;
+    uint32_t failures; /* failed attempts on record when the running one began, itself included */
     uint64_t renew_due_us, clean_due_us;
-    uint64_t attempted_merges,
-        checked_merges;     /* before the last attempt, and the last complete one */
-    bool has_earlier_merge; /* an earlier process has left a merge unchecked */
-    uint64_t running;       /* the id of the automatic check, or 0 */
+    /* Merges of diverged histories that had ended before the last attempt, and before the last
+     * complete check. */
+    uint64_t attempted_merges, checked_merges;
+    bool has_earlier_merge; /* true if a merge before this node's restart has not been checked */
+    uint64_t running;       /* id of the running automatic check, or 0 */
 };
 
 struct checker {
     struct pool checks, scans, fetches, reading;
     struct last_check last;
-    uint64_t reads, last_read; /* of `last`: those begun, and the one that brought it */
+    /* Reads of the last check's result begun so far, and the number of the one that set `last`. */
+    uint64_t reads, last_read;
     struct schedule_state schedule;
     struct slot_state slots[SLOTS];
 };
 
-/* Returns true if a merge has ended, and no automatic check has followed it (schedule.c). */
+/* Returns true if a merge of diverged histories has ended, and no automatic check has followed it
+ * (schedule.c). */
 bool check_awaits_merge(const struct core *core);
 
 struct check *check_find(const struct core *core, uint64_t id);
-/* Goes on with a check that has waited. */
+/* Resumes a check that was waiting for a reply, a job or a timer. */
 void check_continue(struct core *core, struct check *check);
-/* Frees a check that has ended, once its job has. */
+/* Frees an ended check, once its background job has ended too. */
 void check_release(struct core *core, struct check *check);
 bool check_may_write(const struct check *check, const struct session *session);
 
 /* ---- waiting.c ---- */
 
-/* Calls check_continue() at this time, in a later step. */
+/* Schedules a call of check_continue() at `at_us`, never within the current step. */
 void check_wake(struct core *core, struct check *check, uint64_t at_us);
-/* Returns for how long the check waits: the more work a failure would throw away, the longer. */
+/* Returns how long the check retries a failed request. The more work a failure would throw away,
+ * the longer that is. */
 uint64_t check_patience_us(const struct check *check);
-/* Returns true if the check may send a request now. Otherwise it is continued when it may. */
+/* Returns true if the check may send a request now. Otherwise schedules check_continue() for the
+ * time when it may. */
 bool check_may_ask(struct core *core, struct check *check);
-/* Notes that a request or a job has got somewhere. All deadlines count from that. */
+/* Records that a request or job of the check has made progress. All deadlines count from then. */
 void check_on_progress(const struct core *core, struct check *check);
 /* Notes a failed request, and returns true if it is to be repeated. A check waits for as long as it
  * has worked, up to a limit. If the failure `is_likely_brief`, it makes a few tries in any case. */
@@ -630,7 +678,8 @@ bool check_retry_later(struct core *core, struct check *check,
 /* Notes progress and paces an automatic check, after the answer to a request that was sent at
  * `asked_us`. */
 void check_on_answer(struct core *core, struct check *check, uint64_t asked_us);
-/* Notes why not everything can be checked. The check ends when it is next continued. */
+/* Records the reason why the check cannot be completed. The check ends when it is next
+ * continued. */
 __attribute__((format(printf, 2, 3))) void check_fail(struct check *check, const char *format, ...);
 void check_fail_at_node(struct core *core, struct check *check, node_id node,
                         enum toystore_status status);

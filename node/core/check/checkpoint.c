@@ -1,7 +1,7 @@
-/* checkpoint: lets a check continue after its node or its command has ended (PROTOCOL 19,
- * "Checkpoints"). Between two entries or two files, all that a check knows is in its scratch space
- * and in a few fields. A checkpoint is an image of those, so a check that continues from it is the
- * same as one that was slow.
+/* checkpoint: lets a check continue after its node or its command has ended
+ * (protocol/checks.md#checkpoints). Between two entries or two files, all that a check knows is in
+ * its scratch space and in a few fields. A checkpoint is an image of those, so a check that
+ * continues from it is the same as one that was slow.
  *
  * The stored form is the head, the rest of the image, and a checksum. A checkpoint that cannot be
  * saved or loaded costs only the work that it would have kept. */

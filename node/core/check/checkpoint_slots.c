@@ -1,5 +1,6 @@
-/* checkpoint_slots: who may use each lasting file, and when its contents are deleted. One check at
- * a time holds a slot; a second one of the same kind gets a temporary file, and no checkpoints.
+/* checkpoint_slots: assigns the checkpoint files (*slots*, or *lasting files*) to checks, and
+ * deletes their contents. One check at a time holds a slot; a second one of the same kind gets a
+ * temporary file, and no checkpoints.
  *
  * A check deletes its checkpoint once its result has been reported, or its file has failed. What an
  * interrupted check has left is deleted by the next one of its kind, or when it has become too old.

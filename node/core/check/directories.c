@@ -159,8 +159,9 @@ static struct directory_node find_top(struct directory_table *table, struct dire
     return top;
 }
 
-/* Each rename of a directory changes its location record (PROTOCOL 11), and so ends a suspicion.
- * The prefix of a directory from before protocol version 3 does not lead to that record. */
+/* Each rename of a directory changes its location record
+ * (protocol/directory-rename.md#location-records), and so ends a suspicion. The prefix of a
+ * directory from before protocol version 3 does not lead to that record. */
 static struct op_id location_version(const struct check *check, const struct directory_node *node,
                                      struct slice prefix)
 {

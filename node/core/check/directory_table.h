@@ -1,6 +1,6 @@
-/* directory_table: the directories of all views as one graph, in a scratch space. A node is the
- * prefix of a directory's entries, and an edge is one of its names, with the views that show that
- * name.
+/* directory_table: the directories of all views (the live tree and the snapshots) as one graph, in
+ * a check's scratch space. A node is the prefix of a directory's entries, and an edge is one of its
+ * names, with the views that show that name.
  *
  * The facts about directories go into a sorter in any order, and a job builds the table from them.
  * Directories are numbered in the order of their prefixes, and edges in the order of the
@@ -11,30 +11,31 @@
 #include "base/sorter.h"
 #include "wire/types.h"
 
-/* Bit i is snapshot i of the check's settings. */
+/* A set of views of the tree. Bit i is snapshot i of the check's settings; VIEW_LIVE is the live
+ * tree. */
 __extension__ typedef unsigned __int128 view_set;
 #define VIEW_LIVE ((view_set)1 << 127)
 
 enum edge_role {
     EDGE_NAME,
-    EDGE_CHANGING, /* in a rename's intent record, or known only from an earlier pass */
-    EDGE_SPARE     /* the directory has another live name, which it keeps by preference */
+    EDGE_CHANGING, /* the name is being renamed, or is known only from an earlier pass */
+    EDGE_SPARE     /* an extra live name of a directory, which keeps another by preference */
 };
 
 /* One name of a directory. */
 struct edge {
     view_set views;
-    view_set leads; /* the views in which the child's path goes through this name */
+    view_set leads; /* live tree and snapshots in which the child's path uses this name */
     uint64_t index, child;
     uint64_t key_at;
     uint32_t key_size;
     enum edge_role role;
 };
 
-/* A live entry that may be a version list or a data file (rules/annex.h). */
+/* A live directory entry that may be an S3 version list or data file (rules/annex.h). */
 struct version_entry {
     uint64_t rdev;
-    uint64_t digest; /* of its op */
+    uint64_t digest; /* hash of the entry's op id */
 };
 
 struct entry_counts {
@@ -42,8 +43,8 @@ struct entry_counts {
 };
 
 struct directory_location {
-    struct op_id version; /* of the location record */
-    uint64_t key_hash;    /* of the key in that record */
+    struct op_id version; /* version of the directory's location record, which renames write */
+    uint64_t key_hash;    /* hash of the entry key that the location record names */
 };
 
 struct row_range {
@@ -58,13 +59,13 @@ struct directory_node {
     struct entry_counts counts;
     struct directory_location location;
     uint32_t prefix_size;
-    bool is_adrift; /* this pass has found no live path to it */
+    bool is_adrift; /* true if this pass found no path to the directory in the live tree */
 };
 
 struct directory_table {
     struct scratch *scratch;
     struct scratch_array nodes, edges, version_entries, keys;
-    struct scratch_array children; /* the indexes of the edges, in the order of their parents */
+    struct scratch_array children; /* indexes of the edges, sorted by parent directory */
     struct buf probe;
 };
 
@@ -105,7 +106,7 @@ bool directory_version_entry_at(struct directory_table *table, const struct dire
 
 bool edge_get(struct directory_table *table, uint64_t index, struct edge *ret);
 void edge_put(struct directory_table *table, const struct edge *edge);
-/* Returns the key of the directory entry. */
+/* Reads the key of the edge's directory entry into `out`, and returns that key. */
 struct slice edge_key(struct directory_table *table, const struct edge *edge, struct buf *out);
 bool edge_parent(struct directory_table *table, const struct edge *edge,
                  struct directory_node *ret);

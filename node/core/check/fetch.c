@@ -1,5 +1,6 @@
-/* fetch: reads the few immutable values that contain references. A read that fails for lack of
- * answers is repeated (check_may_retry()); then the check fails. */
+/* fetch: reads the few immutable values that contain references, for a check: extent pages and
+ * copies of old versions. A read that fails for lack of answers is repeated (check_may_retry());
+ * then the check fails. */
 #include "core/check/check_priv.h"
 
 #include "core/coord/coord.h"

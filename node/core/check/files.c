@@ -1,6 +1,7 @@
-/* files: the second half of a pass. File records, pages, chunks and the references from the
- * first half are all ordered by FILEID, so they are joined one file at a time. The first pass takes
- * every file in its scope, and later passes only those with a suspect. */
+/* files: the second half of a check's pass, which compares each file with its names, pages and
+ * chunks. File records, pages, chunks and the references from the first half are all ordered by
+ * FILEID, so they are joined one file at a time. The first pass takes every file in its scope, and
+ * later passes only those with a suspect. */
 #include "core/check/check_priv.h"
 
 #include "core/losses/torn_list.h"
@@ -275,7 +276,8 @@ static void note_part(const struct core *core, struct check *check, const struct
         suspect_note(check, &like);
 }
 
-/* A running writer may be about to publish its chunk (PROTOCOL 8, "Orphaned chunks"). */
+/* A running writer may be about to publish its chunk
+ * (protocol/orphaned-chunks.md#deleting-a-chunk). */
 static void note_unreferenced(struct check *check, const struct scanned *scanned,
                               const struct op_id *name)
 {

@@ -1,5 +1,5 @@
 /* findings: the job that turns the suspects of the last pass into findings, one for each kind and
- * path. A suspect that no name in the scope leads to is none.
+ * path. A suspect is dropped if no name in the checked directory leads to it.
  *
  * All findings are counted. They are listed only up to a size, of which the worst kinds get most.
  */
@@ -29,7 +29,7 @@ struct sighting {
 struct collector {
     struct check *check;
     struct sorter by_path;
-    /* The suspects that concern all names of the current file, as one of each kind. */
+    /* Problems that concern all names of the current file, merged into one of each kind. */
     struct suspect of_file[CHECK_KINDS];
     struct buf keys[CHECK_KINDS];
     view_set named;

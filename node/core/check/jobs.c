@@ -1,6 +1,6 @@
-/* jobs: the scratch space of a check. Whatever grows with the store is in a sorter or in the table
- * of directories. The event loop uses only the sorters' buffers; everything that may touch the
- * temporary file, or take long, is a job on another thread.
+/* jobs: the scratch space of a check, and the background jobs that use it. Whatever grows with the
+ * store is in a sorter or in the table of directories. The event loop uses only the sorters'
+ * buffers; everything that may touch the temporary file, or take long, is a job on another thread.
  *
  * While its job runs, a check stands still: replies that arrive change only the streams and the
  * fetches, which no job uses. If the scratch space fails, so does the check. */

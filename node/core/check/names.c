@@ -1,9 +1,10 @@
-/* names: the first half of a pass, which reads every directory entry. An inline file is checked at
- * once, and takes no memory. A directory becomes an edge of the graph (directories.c). A name that
- * needs a file record or a copy becomes a reference, for the second half (files.c).
+/* names: the first half of a check's pass, which reads every directory entry. An inline file is
+ * checked at once, and takes no memory. A directory becomes an edge of the graph (directories.c). A
+ * name that needs a file record or a copy becomes a reference, for the second half (files.c).
  *
- * It also reads the garbage lists, whose pages and chunks are not leaked (PROTOCOL 28). An item
- * leaves its list only after they are deleted, so the lists must be read before the chunks. */
+ * It also reads the garbage lists, whose pages and chunks are not leaked
+ * (protocol/open-files.md#garbage). An item leaves its list only after they are deleted, so the
+ * lists must be read before the chunks. */
 #include "core/check/check_priv.h"
 
 #include "rules/open_files.h"

@@ -1,5 +1,6 @@
-/* reported_files: the cluster's list of the files whose loss has been reported (PROTOCOL 19).
- * Checks and storage nodes find the same losses at different times, and share this list.
+/* reported_files: the cluster's list of the files whose loss has been reported
+ * (protocol/checks.md#automatic-checks). Checks and storage nodes find the same losses at different
+ * times, and share this list.
  *
  * The list is a sequence of ids, which are hashes of FILEIDs. A file that it lacks, because it is
  * full or cannot be read, is reported again: a repeated warning is better than none. */

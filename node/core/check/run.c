@@ -1,8 +1,9 @@
-/* run: the steps of one check (PROTOCOL 19). A pass asks for the running writers, reads all names,
- * and then all files. If it leaves suspects, two more passes follow. A pass during which the
- * layouts have changed may have missed keys that moved, and the check starts again. If a storage
- * node stays silent, the check ends without findings, and says why. A check with a lasting file
- * first reads the checkpoint there, and may continue in the middle of a pass (checkpoint.c). */
+/* run: the steps of one check (protocol/checks.md#passes). A pass asks for the running writers,
+ * reads all names, and then all files. If it leaves suspects, two more passes follow. A pass during
+ * which the layouts have changed may have missed keys that moved, and the check starts again. If a
+ * storage node stays silent, the check ends without findings, and says why. A check with a lasting
+ * file first reads the checkpoint there, and may continue in the middle of a pass
+ * (checkpoint.c). */
 #include "core/check/check_priv.h"
 
 #include "core/history/history_priv.h"

@@ -1,6 +1,6 @@
-/* scan_serve: a storage node's part of a check. Scan returns one page of its records, and says of
- * each head whether the body store has the body. A record that cannot be read is reported as
- * corrupt; if not even its key can be read, the request fails. */
+/* scan_serve: a storage node's part of a check. Scan returns one page of its records, and reports
+ * for each chunk head whether the body store has the body. A record that cannot be read is reported
+ * as corrupt; if not even its key can be read, the request fails. */
 #include "core/check/check_priv.h"
 
 #include "core/repair/body_status.h"
@@ -20,7 +20,7 @@ struct scan_serve {
     struct slice from, to;
     struct scan_item *items;
     size_t count, bytes;
-    size_t pending; /* answers of the body store */
+    size_t pending; /* queries of the body store that are still unanswered */
     bool more;
     enum toystore_status status;
 };
@@ -88,13 +88,14 @@ static struct slice encode_without_contents(struct arena *arena, struct record *
     for (size_t i = 0; i < record->sloppy_count; i++)
         drop_contents(&record->sloppy[i].version);
     if (record->reg.past_count > 0) {
-        struct past *past = arena_alloc(arena, record->reg.past_count * sizeof *past);
+        struct past *old_versions =
+            arena_alloc(arena, record->reg.past_count * sizeof *old_versions);
         for (size_t i = 0; i < record->reg.past_count; i++) {
-            past[i] = record->reg.past[i];
-            if (past[i].how == PAST_WHOLE)
-                drop_contents(&past[i].version);
+            old_versions[i] = record->reg.past[i];
+            if (old_versions[i].how == PAST_WHOLE)
+                drop_contents(&old_versions[i].version);
         }
-        record->reg.past = past;
+        record->reg.past = old_versions;
     }
     scratch->size = 0;
     record_encode(scratch, record);

@@ -1,6 +1,6 @@
 /* silent_mounts: finds out which files without a name may belong to a mount that is paused or cut
- * off (PROTOCOL 19). Such a mount has put the file record, and puts the name when it returns, so
- * the file is no damage until the grace of the sweep has passed.
+ * off (protocol/checks.md#suspects-and-findings). Such a mount has put the file record, and puts
+ * the name when it returns, so the file is no damage until the grace of the sweep has passed.
  *
  * The members are asked once whether every mount answers. Then the retirement of each session that
  * has created or last written such a record is read. If a read keeps failing, the check is not

@@ -1,6 +1,7 @@
-/* suspects: what is wrong in every pass so far. A pass reads the keys at different times, so a
- * concurrent writer can make it see a reference without its target, or the reverse. Only what three
- * passes in a row have seen becomes a finding (PROTOCOL 19).
+/* suspects: the possible problems that every pass of a check has seen so far. A pass reads the keys
+ * at different times, so a concurrent writer can make it see a reference without its target, or the
+ * reverse. Only what three passes in a row have seen becomes a finding
+ * (protocol/checks.md#suspects-and-findings).
  *
  * A pass adds what it sees to SORTER_SUSPECTS, behind the suspects of the previous pass. At its
  * end, a job reads the records of each identity together, and keeps the confirmed suspects. */
@@ -16,7 +17,8 @@ static_assert(NAMELESS_SETTLE_MS > 2 * FILE_NAME_LATE_MS,
 
 /* How long a state must last, because correct writers pass through it: a put is acknowledged before
  * its last replica has it, and a record stays for up to 15 s after its last name. Garbage becomes a
- * suspect 6 s after it was made, and may need 8 s to be deleted or listed (PROTOCOL 28). */
+ * suspect 6 s after it was made, and may need 8 s to be deleted or listed
+ * (protocol/open-files.md#reclaiming). */
 static const int settle_ms[CHECK_KINDS] = {[CHECK_DEGRADED] = 5000,
                                            [CHECK_WRONG_LINKS] = 20000,
                                            [CHECK_UNREACHABLE_FILE] = NAMELESS_SETTLE_MS,

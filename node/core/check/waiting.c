@@ -1,5 +1,5 @@
-/* waiting: how a check paces its requests, for how long it repeats those that fail, and what it
- * says when it gives up (PROTOCOL 19, "Deadlines of a check"). */
+/* waiting: how a check paces its requests, for how long it repeats those that fail, and which error
+ * it reports when it gives up (protocol/checks.md#deadlines). */
 #include "core/check/check_priv.h"
 
 #include "core/members/members.h"
