@@ -29,16 +29,18 @@ enum {
 };
 
 struct corrupt_files {
-    struct hash128 tokens[TOKENS_MAX]; /* of the current or last round */
+    /* Tokens (key hashes) of the corrupt records in the current or last round. */
+    struct hash128 tokens[TOKENS_MAX];
     size_t count, at;
-    struct blob
-        *keys[FILLER_LOST_MAX]; /* of unreadable bodies that this round has yet to resolve */
+    /* Keys of unreadable chunks that this round has yet to resolve to files. */
+    struct blob *keys[FILLER_LOST_MAX];
     size_t key_count;
-    uint64_t bodies_digest; /* of the set of unreadable bodies in the current or last round */
+    uint64_t bodies_digest; /* hash of the set of unreadable chunks in the current or last round */
     bool busy;
     uint64_t began_us, refresh_us;
-    char record[sizeof KEY_FILES + OP_TEXT_SIZE]; /* the file that is being resolved */
-    struct blob *name;                            /* one that its record lists */
+    /* Key of the file record that is being resolved. */
+    char record[sizeof KEY_FILES + OP_TEXT_SIZE];
+    struct blob *name; /* one of the names that this file record lists */
     struct corrupt_file_list found, published;
 };
 

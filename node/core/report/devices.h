@@ -6,14 +6,16 @@
 #include "core/state/body_types.h"
 
 struct fullest {
-    struct pool_space space; /* size 0: unknown, since the data directory is not measured */
+    /* Space of the fullest pool; size 0: the data directory is not measured. */
+    struct pool_space space;
     enum space_pool pool;
-    const char *path; /* in the report; empty for several file systems together */
+    /* The device's path, borrowed from the report; empty for several file systems together. */
+    const char *path;
 };
 
 struct fullest devices_fullest(const struct body_report *report);
 
-/* Returns the used share of a space whose size is not 0, rounded down. */
+/* Returns the percentage of `space` that is used, rounded down. Its size must not be 0. */
 unsigned space_full_percent(struct pool_space space);
 
 #endif

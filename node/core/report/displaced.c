@@ -20,7 +20,7 @@ enum { KEYS_MAX = 256, QUIET_MS = 1000 };
 struct displaced {
     char *keys[KEYS_MAX];
     size_t count;
-    size_t searching; /* the first keys, whose paths are being searched */
+    size_t searching; /* number of leading keys whose paths are being searched */
     struct timer search;
 };
 

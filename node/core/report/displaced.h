@@ -1,5 +1,5 @@
-/* displaced: reports the versions that a merge of two histories could not keep (PROTOCOL 7,
- * "Forks"). */
+/* displaced: reports the versions that a merge of two histories could not keep
+ * (protocol/forks.md#merging-registers). */
 #ifndef TOYSTORE_CORE_REPORT_DISPLACED_H
 #define TOYSTORE_CORE_REPORT_DISPLACED_H
 

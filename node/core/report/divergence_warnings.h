@@ -1,4 +1,5 @@
-/* divergence_warnings: the health warnings about members that have another history (PROTOCOL 7). */
+/* divergence_warnings: the health warnings about members that have another history
+ * (protocol/abandoned-histories.md#peers-that-are-kept-out). */
 #ifndef TOYSTORE_CORE_REPORT_DIVERGENCE_WARNINGS_H
 #define TOYSTORE_CORE_REPORT_DIVERGENCE_WARNINGS_H
 

@@ -13,7 +13,7 @@ struct gap_log {
     struct map seen;
     char *keys[KEYS_MAX];
     size_t count;
-    size_t translating; /* the first keys, while their paths are searched */
+    size_t translating; /* number of leading keys whose paths are being searched */
     struct timer collect;
 };
 

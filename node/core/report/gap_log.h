@@ -1,4 +1,5 @@
-/* gap_log: logs the paths of the files of which a snapshot has lost a version (PROTOCOL 12). */
+/* gap_log: logs the paths of the files of which a snapshot has lost a version
+ * (protocol/snapshots.md#gaps). */
 #ifndef TOYSTORE_CORE_REPORT_GAP_LOG_H
 #define TOYSTORE_CORE_REPORT_GAP_LOG_H
 
@@ -6,7 +7,8 @@
 
 struct gap_log *gap_log_new(void);
 void gap_log_free(struct gap_log *log);
-/* Has the path of `key` logged soon, unless that was done lately. */
+/* Schedules a log message with the path of `key`, whose version a snapshot has lost, unless one was
+ * logged recently. */
 void gap_log_add(struct core *core, struct slice key);
 
 #endif

@@ -40,9 +40,9 @@ struct health_checks {
     struct logged *logged; /* warnings that were logged and are still active */
     size_t logged_count;
     char *quarantine;   /* the quarantine directory of a repair at startup, or NULL */
-    bool damaged;       /* a part of the store cannot be read */
-    bool names_missing; /* the listing index is being rebuilt */
-    unsigned late;      /* late checks minus punctual ones */
+    bool damaged;       /* true if a part of the store cannot be read */
+    bool names_missing; /* true while the listing index is being rebuilt */
+    unsigned late; /* periodic checks that ran late, minus those on time; detects a slow machine */
 };
 
 struct health_checks *health_checks_new(void)

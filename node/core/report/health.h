@@ -7,20 +7,21 @@
 #include "rules/warning_line.h"
 
 struct health_warning {
-    const char *what; /* machine-readable identifier */
+    const char *what; /* machine-readable identifier of the warning, from health.def */
     node_id member;   /* the affected member, or 0 */
-    bool holds;       /* blocks other pending work until it is fixed */
-    bool ends;        /* resolves itself, so a caller may wait for it */
-    bool advisory;    /* everything works, so `status` does not fail for it */
+    bool holds;       /* true if the problem blocks other pending work until it is fixed */
+    bool ends;        /* true if the problem resolves itself, so that a caller may wait for it */
+    bool advisory;    /* true if everything still works, so that `status` does not fail */
     struct warning_line line;
 };
 
 typedef void health_warning_fn(void *arg, const struct health_warning *trouble);
 void health_for_each_warning(struct core *core, health_warning_fn *report, void *arg);
 
-/* Starts the periodic check, which logs new warnings. Does nothing on a client. */
+/* Starts the periodic health check, which logs new warnings. Does nothing on a client. */
 void health_start(struct core *core);
-void health_check_soon(struct core *core); /* checks early, after a corrupt copy was found */
+/* Runs the periodic health check early. Call it after a corrupt copy was found. */
+void health_check_soon(struct core *core);
 /* Records the state of this node's disk from an EVENT_ROOM, and logs new warnings. */
 void health_on_disk_measured(struct core *core, const struct core_event *event);
 

@@ -1,6 +1,6 @@
 /* health_last_check: the health warnings that follow from the last check of the store. They are
- * advisory, because they describe the past. Lost files are in the record of losses too, whose
- * warning is not. */
+ * advisory, because they describe an earlier state. Lost files are in the record of losses too,
+ * whose warning is not. */
 #include "core/check/check.h"
 #include "core/report/health_priv.h"
 #include "core/view/view.h"

@@ -1,4 +1,4 @@
-/* health_priv: what the files of the health checks share. */
+/* health_priv: types and functions shared by the files of the health checks. */
 #ifndef TOYSTORE_CORE_REPORT_HEALTH_PRIV_H
 #define TOYSTORE_CORE_REPORT_HEALTH_PRIV_H
 
@@ -27,9 +27,10 @@ __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink 
                                                        const char *format, ...);
 
 /* Returns the word by which a suggested command names the member: its name, or its id if the name
- * is ambiguous. The result is one of quote.h. */
+ * is ambiguous. The result is a temporary string, as from quote.h. */
 const char *health_member_word(const struct core *core, const struct member *member);
-/* Returns an address as the value of --node or --seed. The result is one of quote.h. */
+/* Returns an address as the value of --node or --seed. The result is a temporary string, as from
+ * quote.h. */
 const char *health_address_word(const struct address *address);
 
 /* Reports to `sink` the devices that are full or failing (health_devices.c). */

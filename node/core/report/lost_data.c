@@ -43,24 +43,25 @@ enum {
 };
 
 struct lost_data {
-    struct map reported, unused; /* sets of ids */
+    /* Ids of the lost keys that have been reported, and of those that no file uses. */
+    struct map reported, unused;
     uint64_t unused_until_us;
     uint64_t filler_passes;
     struct map dropped; /* keys from lost_data_add() that are not yet reported */
-    uint64_t files;     /* reported since the start */
-    uint64_t retry_us;  /* no round begins earlier */
+    uint64_t files;     /* number of files reported lost since the node started */
+    uint64_t retry_us;  /* earliest time for the next round */
     struct lost_upkeep upkeep;
     struct torn_search *torn;
-    bool has_unexamined; /* findings wait for a read of the acknowledged parts */
+    bool has_unexamined; /* true if new losses wait for a read of the acknowledged ones */
 
     /* The running round. */
     bool is_running;
-    struct hash128 *marks; /* whose keys are still to be loaded */
+    struct hash128 *marks; /* tokens of corrupt records whose keys are still to be loaded */
     size_t mark_count;
     struct blob **keys;
-    size_t count, at, end; /* [at, end) are being examined */
-    struct map found;      /* the ids that this round will have reported */
-    struct map examined;   /* the keys that it has taken from `dropped` */
+    size_t count, at, end; /* number of `keys`, of which [at, end) are being examined */
+    struct map found;      /* ids of the lost keys that this round will report */
+    struct map examined;   /* keys that this round has taken from `dropped` */
     char *names[FILES_MAX];
     enum loss_cause causes[FILES_MAX];
     struct reported_id ids[FILES_MAX];
@@ -376,8 +377,9 @@ static void load_marks(struct core *core)
 
 /* The findings that need no examination. */
 struct known_findings {
-    struct map current;                /* the subset of lost_data.reported that has not ended */
-    struct buf reported, acknowledged; /* as lost parts */
+    struct map current; /* ids in lost_data.reported that are still lost */
+    /* Ids (rules/lost_parts.h) of reported, and of acknowledged, losses. */
+    struct buf reported, acknowledged;
 };
 
 /* Returns true if the finding has yet to be examined, and otherwise notes it in `known`. */

@@ -11,8 +11,8 @@
 
 /* The ids of lost files that wait to be added to the cluster's list. Starts zeroed. */
 struct lost_sharing {
-    struct buf ids;   /* that the cluster's list may lack */
-    size_t sent_size; /* of the first of them, which are being added to it */
+    struct buf ids;   /* ids of lost files that the cluster's list may lack */
+    size_t sent_size; /* bytes at the start of `ids` that are being added to the cluster's list */
 };
 
 void lost_sharing_clear(struct lost_sharing *sharing);

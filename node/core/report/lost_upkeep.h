@@ -1,6 +1,7 @@
 /* lost_upkeep: keeps the cluster's list of acknowledged lost parts in step with this node's
- * findings (PROTOCOL 18). A reported finding enters the list once its loss is acknowledged. It
- * leaves the list when it has ended, so that a part which is lost again is reported again. */
+ * findings (protocol/losses.md#acknowledged-losses). A reported finding enters the list once its
+ * loss is acknowledged. It leaves the list when the part is no longer lost, so that a part which is
+ * lost again is reported again. */
 #ifndef TOYSTORE_CORE_REPORT_LOST_UPKEEP_H
 #define TOYSTORE_CORE_REPORT_LOST_UPKEEP_H
 
@@ -8,16 +9,16 @@
 
 /* The lost parts that this node tracks, as sorted ids (rules/lost_parts.h). Starts zeroed. */
 struct lost_upkeep {
-    struct buf reported; /* findings that are reported, and that the list lacks */
-    struct buf present;  /* parts of the list that this node has found to be lost */
+    struct buf reported; /* ids of reported losses that are not on the acknowledged list */
+    struct buf present;  /* ids on the acknowledged list that this node has itself found lost */
 };
 
 /* The chunks, pages and records that a node currently finds lost, as sorted lists of ids. */
 struct lost_findings {
-    struct slice reported; /* but not acknowledged */
+    struct slice reported; /* ids of losses that are reported, but not acknowledged */
     struct slice acknowledged;
-    bool is_complete; /* the node lacks no part that it has not looked for on all nodes */
-    bool has_new;     /* some are not reported yet */
+    bool is_complete; /* true if the node has searched all nodes for every part that it lacks */
+    bool has_new;     /* true if some losses are not reported yet */
 };
 
 void lost_upkeep_clear(struct lost_upkeep *upkeep);

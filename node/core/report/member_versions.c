@@ -15,7 +15,7 @@ enum { QUERIES_MAX = 64, PATIENCE_MS = 1000 };
 struct member_versions {
     struct rpc_origin origin;
     unsigned open_calls;
-    struct map by_id; /* node_id -> char * */
+    struct map by_id; /* node_id -> the member's program version (char *) */
 };
 
 void member_versions_init(struct pool *queries)

@@ -7,9 +7,10 @@
 #include "core/rpc/rpc.h"
 
 void member_versions_init(struct pool *queries);
-void member_versions_clear(void *object); /* of that pool; may be NULL */
+/* Releases what one query of the pool `queries` owns. `object` may be NULL. */
+void member_versions_clear(void *object);
 
-/* Serves the report, within a second. */
+/* Replies within a second with the report "members", including each member's program version. */
 void member_versions_handle(struct core *core, const struct rpc_origin *origin);
 
 #endif

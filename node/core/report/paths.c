@@ -1,6 +1,6 @@
 /* paths: translates keys to the paths that users know. A directory's entries are stored under its
- * id (PROTOCOL 11), and nothing reliably maps that id to a path. The tree is therefore walked from
- * the root, one directory at a time, until all keys are resolved. */
+ * id (protocol/directory-rename.md#prefixes), and nothing reliably maps that id to a path. The tree
+ * is therefore walked from the root, one directory at a time, until all keys are resolved. */
 #include "core/report/paths.h"
 
 #include "core/ask/ask.h"
@@ -14,7 +14,7 @@
 enum { DIRECTORIES_MAX = 100000 };
 
 struct paths {
-    char **keys; /* the caller's; keys under a directory id are replaced with paths */
+    char **keys; /* the caller's array, whose keys under a directory id are replaced with paths */
     size_t key_count;
     void (*done)(struct core *core);
     char **directories; /* queue of paths to list; those before `first` are freed */

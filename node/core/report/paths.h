@@ -16,8 +16,8 @@ enum paths_user {
 struct paths *path_searches_new(void);
 void path_searches_free(struct paths *paths);
 /* Replaces each key under a directory id, and each key of a file record, with its path if that is
- * found. Only one search of each user may run at a time. `done` may be called before this function
- * returns. */
+ * found. Only one search for each `user` may run at a time. `done` may be called before this
+ * function returns. */
 void paths_find(struct core *core, enum paths_user user, char **keys, size_t count,
                 void (*done)(struct core *core));
 

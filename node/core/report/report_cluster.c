@@ -1,7 +1,7 @@
 /* report_cluster: the report "cluster", the evidence from which fs/verdict judges the cluster's
- * health (PROTOCOL 20). It has this node's reports "members" and "ring", a survey of the fault
- * tolerance, and the report "status" of every member that seems alive. Those are asked for at once,
- * and one that does not arrive in time is left out.
+ * health (protocol/health.md#the-verdict). It has this node's reports "members" and "ring", a
+ * survey of the fault tolerance, and the report "status" of every member that seems alive. Those
+ * are asked for at once, and one that does not arrive in time is left out.
  *
  * With a witness, a chunk that lacks its second copy shows as a hint on one node, and then as a
  * missing body on another. Answers of the same instant can miss both, so the survey is repeated
@@ -32,15 +32,16 @@ enum {
 };
 
 struct collection {
-    struct rpc_origin origin; /* unless `done` is set */
+    struct rpc_origin origin; /* sender of the request; unused if `done` is set */
     ask_done_fn *done;
     uint64_t done_handle;
     unsigned patience_ms, open_calls, surveys;
-    enum { REPEAT_UNDECIDED, REPEAT_DUE, REPEAT_BEGUN } repeat; /* of the survey */
-    struct arena arena;                                         /* of `report` */
+    /* Whether the fault tolerance survey is repeated. */
+    enum { REPEAT_UNDECIDED, REPEAT_DUE, REPEAT_BEGUN } repeat;
+    struct arena arena; /* memory for `report` */
     struct cluster_report report;
     size_t encoded_size;
-    uint64_t asked_us; /* on the monotonic clock */
+    uint64_t asked_us; /* monotonic time at which the members were asked */
 };
 
 void report_cluster_init(struct pool *collections)

@@ -6,9 +6,11 @@
 #include "core/coord/coord.h"
 
 void report_cluster_init(struct pool *collections);
-void report_cluster_clear(void *object); /* of that pool; may be NULL */
+/* Releases what one entry of the pool `collections` owns. `object` may be NULL. */
+void report_cluster_clear(void *object);
 
-/* Serves the report. `argument` is empty, or the milliseconds to wait for each member. */
+/* Replies with the report "cluster". `argument` is empty, or the milliseconds to wait for each
+ * member. */
 void report_cluster_handle(struct core *core, const struct rpc_origin *origin,
                            struct slice argument);
 /* Like report_cluster_handle(), for this process: the report is the value of the result. Returns

@@ -1,5 +1,5 @@
-/* report_top: asks all members that seem alive at once. A member without a report is listed with
- * the reason. */
+/* report_top: see report_top.h. All members that seem alive are asked at once. A member without a
+ * report is listed with the reason. */
 #include "core/report/report_top.h"
 
 #include "core/members/members.h"

@@ -1,5 +1,5 @@
 /* torn_file: decides whether a power cut has torn one file, and empties a file that is listed as
- * torn (PROTOCOL 18). */
+ * torn (protocol/losses.md#torn-files). */
 #ifndef TOYSTORE_CORE_REPORT_TORN_FILE_H
 #define TOYSTORE_CORE_REPORT_TORN_FILE_H
 
@@ -8,33 +8,38 @@
 #include "wire/page_cursor.h"
 
 enum torn_verdict {
-    TORN_NOT,      /* it is intact, deleted or emptied, or its damage is a loss */
-    TORN_UNLISTED, /* it is torn; list it, and visit it again to empty it */
-    TORN_WAITS,    /* an absent disk may have its data, or a program has it open */
-    TORN_FAILED    /* a request has failed */
+    TORN_NOT,      /* the file is intact, deleted or emptied, or its damage counts as a data loss */
+    TORN_UNLISTED, /* the file is torn; list it, and visit it again to empty it */
+    TORN_WAITS,    /* an absent disk may have the file's data, or a program has the file open */
+    TORN_FAILED    /* undecided, because a request has failed */
 };
 
-/* `name` is the key of one of the file's names, or else of its record. It is borrowed. */
+/* Receives the result of torn_file_visit(). `name`, which is borrowed, is the key of one of the
+ * file's names, or else of its record. */
 typedef void torn_file_done_fn(struct core *core, enum torn_verdict verdict, struct slice name);
 
-/* Private. A zeroed one is idle. */
+/* The private state of torn_file_visit(). Zeroed, it is idle. */
 struct torn_file {
     struct operation operation;
     struct op_id id;
-    const char *entry; /* see torn_file_visit() */
+    const char *entry; /* key of a name whose file record seems to be missing, or NULL */
     struct power_cut cut;
     torn_file_done_fn *done;
     enum torn_verdict verdict;
     bool is_listed;
-    struct toystore_version version; /* of the record, or without an op if that is to be made */
+    /* The file record; its op is zero if the record must be created. */
+    struct toystore_version version;
     struct arena arena;
     struct page_cursor cursor;
-    struct buf parts; /* of struct torn_part: the chunks and pages that are known so far */
-    size_t at;        /* in `parts` */
+    /* The file's chunks and pages known so far, as an array of struct torn_part. */
+    struct buf parts;
+    size_t at; /* byte offset of the current part in `parts` */
 };
 
-/* Visits one file at a time. `entry` is NULL, or the key of a name whose file record seems to be
- * missing, and must outlive the visit. Calls `done` exactly once, never before it returns. */
+/* Decides whether the power cut `cut` has torn the file `id`, and empties the file if it is listed
+ * as torn. One visit may run at a time. `entry` is NULL, or the key of a name whose file record
+ * seems to be missing, and must outlive the visit. Calls `done` exactly once, never before it
+ * returns. */
 void torn_file_visit(struct core *core, struct op_id id, const char *entry, struct power_cut cut,
                      torn_file_done_fn *done);
 void torn_file_clear(struct torn_file *file);

@@ -56,12 +56,13 @@ enum { SEARCH_STATES(OPERATION_ENUM) };
 struct torn_search {
     struct operation operation;
     struct timer pause;
-    struct batch removal; /* of the notes */
-    struct power_cut cut; /* covers all notes */
-    uint64_t after;       /* the cookie of the last listed record */
+    struct batch removal; /* deletes the stored notes of the power cuts when the search ends */
+    struct power_cut cut; /* time range that covers all noted power cuts */
+    uint64_t after;       /* listing cookie of the last file record that was listed */
     bool has_listed_all;
     bool is_revisiting;
-    struct buf queue, waiting; /* of struct op_id: to visit now, and after the others */
+    /* FILEIDs (struct op_id) to visit now, and to visit after the others. */
+    struct buf queue, waiting;
     struct torn_names names;
     struct map entries; /* the text of a FILEID -> the key of a name that lacks its record */
     struct torn_file file;

@@ -1,5 +1,6 @@
 /* torn_search: after a crash of its machine, a storage node searches the file records for new files
- * that were torn before any fsync. It lists and reports each one, and empties it (PROTOCOL 18). */
+ * that were torn before any fsync. It lists and reports each one, and empties it
+ * (protocol/losses.md#torn-files). */
 #ifndef TOYSTORE_CORE_REPORT_TORN_SEARCH_H
 #define TOYSTORE_CORE_REPORT_TORN_SEARCH_H
 
@@ -7,10 +8,11 @@
 
 struct torn_search *torn_search_new(void);
 void torn_search_free(struct torn_search *search);
-/* Starts the search if the store has the note of a power cut. Later calls do nothing. */
+/* Starts the search for torn files if the store has the record of a power cut. Later calls do
+ * nothing. */
 void torn_search_start(struct core *core);
 
-/* For torn_file.c. */
+/* Returns the state of the file that the search is visiting (torn_file.c). */
 struct torn_file *torn_search_file(const struct core *core);
 void torn_search_on_progress(struct core *core);
 

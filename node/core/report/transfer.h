@@ -1,5 +1,6 @@
 /* transfer: measures how much this node has copied in a rebalance or recovery, and how much of that
- * recently. The verdict estimates the cluster's progress from these figures (PROTOCOL 20).
+ * recently. The verdict estimates the cluster's progress from these figures
+ * (protocol/health.md#rules-of-the-verdict).
  *
  * Everything comes from counters in memory. A node that restarts during a transfer counts the data
  * of its new partitions as copied, and measures its rate anew. */
@@ -13,10 +14,10 @@ enum { TRANSFER_SAMPLES = 13 };
 /* A sample of the cumulative counters of a rebalance or recovery. */
 struct transfer_sample {
     uint64_t at_us;
-    uint64_t records, chunks; /* received */
-    uint64_t partitions;      /* caught up on */
-    uint64_t given;           /* records handed over */
-    uint64_t copying_us;      /* time in which records were received */
+    uint64_t records, chunks; /* total received from other nodes so far */
+    uint64_t partitions;      /* partitions on which this node has caught up */
+    uint64_t given;           /* records handed over to other nodes */
+    uint64_t copying_us;      /* total time during which records were arriving */
 };
 
 struct transfer_backlog {
@@ -33,10 +34,12 @@ struct transfer_onset {
 /* This node's progress in a rebalance or recovery. Starts zeroed. */
 struct transfer {
     enum { TRANSFER_UNOBSERVED, TRANSFER_NONE, TRANSFER_RUNNING, TRANSFER_ENDED } state;
-    struct transfer_backlog backlog;            /* as of `latest` */
-    struct transfer_sample latest, first, last; /* the last two: of the running or ended transfer */
-    uint64_t earlier_records, earlier_chunks;   /* copied before a restart */
-    struct transfer_sample samples[TRANSFER_SAMPLES]; /* oldest first */
+    struct transfer_backlog backlog; /* work that remained at the time of `latest` */
+    /* Newest sample, and first and last sample of the running or ended transfer. */
+    struct transfer_sample latest, first, last;
+    /* Estimated amounts copied before this node restarted. */
+    uint64_t earlier_records, earlier_chunks;
+    struct transfer_sample samples[TRANSFER_SAMPLES]; /* recent samples, oldest first */
     size_t sample_count;
     struct transfer_onset catching_up, giving;
 };

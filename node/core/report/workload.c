@@ -28,7 +28,7 @@ enum work_cause {
 struct workload {
     enum work_cause work;
     uint64_t started_us, advanced_us;
-    uint64_t mark; /* changes whenever the work advances */
+    uint64_t mark; /* value that changes whenever the rebalance or repair advances */
     struct transfer transfer;
 
     /* As of the last observation: */

@@ -1,12 +1,13 @@
 /* workload: why this node has data to fetch or to hand over, and when that work last advanced. The
- * verdict needs both to tell routine work from a repair, and from work that is stuck (PROTOCOL 20).
- */
+ * verdict needs both to tell routine work from a repair, and from work that is stuck
+ * (protocol/health.md#rules-of-the-verdict). */
 #ifndef TOYSTORE_CORE_REPORT_WORKLOAD_H
 #define TOYSTORE_CORE_REPORT_WORKLOAD_H
 
 #include "core/report/report.h"
 
-struct workload *workload_new(void); /* free() releases it */
+/* Allocates the module's state, which the caller releases with free(). */
+struct workload *workload_new(void);
 /* Samples a storage node's rebalance and repair backlog, to detect stalls. Call it periodically. */
 void workload_observe(struct core *core);
 struct status_report;
