@@ -107,7 +107,7 @@ struct mounted_snapshot *mounted_snapshot_new(const struct mounted_snapshot_conf
                             .timeout_ms = present->timeout_ms,
                             .asks_always = present->asks_always,
                             .hides_acls = present->hides_acls,
-                            .past = true,
+                            .is_snapshot = true,
                             .forget = view_forget,
                             .mounted = view_mounted,
                             .log = view_log,

@@ -23,7 +23,7 @@ struct vfs *vfs_new(const struct vfs_config *config)
     list_init(&vfs->links);
     vfs->fs = fs_new(&(struct fs_config){
         .face = vfs_store_face(vfs),
-        .past = config->snapshot,
+        .is_snapshot = config->snapshot,
         .fixes_versions = true,
         .quotas = config->quotas == VFS_QUOTAS_ENFORCE ? FS_QUOTAS_ENFORCE : FS_QUOTAS_REPORT});
     return vfs;

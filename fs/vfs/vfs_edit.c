@@ -138,7 +138,7 @@ static void commit_on_published(void *arg, const struct fs_answer *answer)
     struct fs *fs = call->vfs->fs;
     if (content_is_unlinked(vfs_content(commit->file)) || answer->error == -ESTALE)
         vfs_finish(call, -ECANCELED);
-    else if (answer->error == 0 && fs->chunks->firm_again_ns >= commit->started_ns)
+    else if (answer->error == 0 && fs->chunks->sync_again_ns >= commit->started_ns)
         fs_fsync(fs, commit->file->handle, commit_on_synced, call);
     else
         vfs_finish(call, answer->error);

@@ -455,7 +455,7 @@ static void unlink_free(struct unlink *op)
     struct chunks *chunks = op->fs->chunks;
     if (map_get(&chunks->settling, file_key_slice(&op->key)) == op)
         map_remove(&chunks->settling, file_key_slice(&op->key));
-    chunks->burials--;
+    chunks->link_cleanups--;
     chunks->cleanup_throttle.removed++;
     reclaim_throttle_release(&chunks->cleanup_throttle, !is_behind(&chunks->cleanup_throttle));
     drop_gone(op, op->gone_count);
@@ -493,7 +493,7 @@ static struct unlink *unlink_new(struct fs *fs, const struct toystore_op *file,
     struct unlink *op = base_alloc(sizeof *op);
     *op = (struct unlink){.fs = fs, .version = {.file = *file}, .done = done, .arg = arg};
     file_record_key(&op->key, file);
-    fs->chunks->burials++;
+    fs->chunks->link_cleanups++;
     fs->chunks->cleanup_throttle.added++;
     return op;
 }

@@ -153,12 +153,12 @@ void firm_whole(struct firm *firm, const struct toystore_op *file, struct toysto
 
 bool firm_pauses(const struct fs *fs)
 {
-    return fs_clock_ns(fs) < fs->chunks->firm_again_ns;
+    return fs_clock_ns(fs) < fs->chunks->sync_again_ns;
 }
 
 void firm_pause(struct fs *fs)
 {
-    fs->chunks->firm_again_ns = fs_clock_ns(fs) + FIRM_PAUSE_MS * 1000000ull;
+    fs->chunks->sync_again_ns = fs_clock_ns(fs) + FIRM_PAUSE_MS * 1000000ull;
 }
 
 static void firm_end(struct firm *firm, int error)

@@ -20,7 +20,7 @@ static void saving_end(struct saving *saving)
     struct fs *fs = saving->fs;
     blob_unref(&saving->value);
     free(saving);
-    fs->chunks->burials--;
+    fs->chunks->link_cleanups--;
     reclaim_run(fs);
 }
 
@@ -84,7 +84,7 @@ void last_version_save(struct fs *fs, const struct links_version *deleted)
                                          .attributes = deleted->attributes,
                                          .value = blob_slice(deleted->value)},
                               .value = blob_ref(deleted->value)};
-    fs->chunks->burials++;
+    fs->chunks->link_cleanups++;
     if (is_known)
         store_copy(saving);
     else

@@ -260,7 +260,7 @@ void link_buckets_check_name(struct fs *fs, const struct seen *file, struct slic
     bool listed = links_lists(blob_slice(file->value), key);
     bool in_bucket =
         !listed && link_buckets_find(blob_slice(file->value), &file->file, key, &bucket);
-    if (!in_bucket || fs->config.past) { /* snapshots do not include buckets */
+    if (!in_bucket || fs->config.is_snapshot) { /* snapshots do not include buckets */
         done(arg, listed || in_bucket);
         return;
     }
@@ -276,7 +276,7 @@ void link_buckets_recount(struct fs *fs, const struct seen *file)
     struct arena arena = {0};
     struct file_names names;
     int64_t quiet_ns = fs_wall_ns(fs) - file->attributes.ctime_ns;
-    if (quiet_ns < LINKS_QUIET_MS * 1000000ll || fs->config.past || file->value == NULL ||
+    if (quiet_ns < LINKS_QUIET_MS * 1000000ll || fs->config.is_snapshot || file->value == NULL ||
         file_pieces_open(blob_slice(file->value), &pieces) < 0 || !pieces.buckets ||
         file_names_open(&arena, blob_slice(file->value), &names) < 0)
         return;

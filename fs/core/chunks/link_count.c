@@ -56,7 +56,7 @@ static void count_on_names_read(struct name_reader *reader)
     struct link_count *count = container_of(reader, struct link_count, reader);
     count->done(count->arg, 0, (unsigned)file_names_links(&count->version.names));
     links_recheck(reader->fs, &count->version.file);
-    reader->fs->chunks->burials--;
+    reader->fs->chunks->link_cleanups--;
     links_version_free(&count->version);
     free(count);
 }
@@ -88,6 +88,6 @@ void links_count(struct fs *fs, const struct toystore_op *file, struct slice rec
     struct links_version *version = &count->version;
     error = file_names_open(&version->arena, blob_slice(version->value), &version->names);
     assert(error == 0);
-    fs->chunks->burials++;
+    fs->chunks->link_cleanups++;
     name_reader_run(&count->reader);
 }

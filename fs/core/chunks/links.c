@@ -503,7 +503,7 @@ static void orphan_on_record_read(void *arg, const struct toystore_result *resul
         orphan_end(orphan, result->status == TOYSTORE_OK ? -EAGAIN : -EIO);
         return;
     }
-    if (orphan->fs->config.past)
+    if (orphan->fs->config.is_snapshot)
         orphan_end(orphan, -ENOENT);
     else
         fs_delete(orphan->fs, orphan->key, &orphan->name_op, orphan_on_deleted, orphan);

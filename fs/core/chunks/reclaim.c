@@ -123,7 +123,7 @@ static void examine_due(struct fs *fs)
  * removed names have added theirs, so that a list has many files. */
 static void skip_census(const struct fs *fs, struct backlog *backlog)
 {
-    if (fs->chunks->burials > 0)
+    if (fs->chunks->link_cleanups > 0)
         return;
     for (struct list *link; (link = list_pop_front(&backlog->to_ask)) != NULL;)
         list_push_back(&backlog->to_store, link);
@@ -239,7 +239,7 @@ void reclaim_run(struct fs *fs)
     }
     if (backlog == NULL || list_empty(&backlog->unnamed))
         waitq_wake(&fs->chunks->unnamed_waiters, 0);
-    if (fs->chunks->finished && fs->chunks->burials == 0 && list_empty(&fs->chunks->garbage)) {
+    if (fs->chunks->finished && fs->chunks->link_cleanups == 0 && list_empty(&fs->chunks->garbage)) {
         void (*done)(void *arg) = fs->chunks->finished;
         fs->chunks->finished = NULL;
         done(fs->chunks->arg);

@@ -30,7 +30,7 @@ struct chunks {
     /* versions of directory entries and file records that are known to be durable */
     struct map durable;
     /* after a failed sync, optional syncs are skipped until this time; see firm_try() */
-    uint64_t firm_again_ns;
+    uint64_t sync_again_ns;
     /* renames in progress that delay syncs of their names (struct firm_hold) */
     struct list sync_holds;
     struct waitq sync_waiters; /* syncs that wait for a rename in `sync_holds` to finish */
@@ -51,7 +51,7 @@ struct chunks {
     /* hard links that a file record lists itself; NAMES_IN_RECORD, except in tests */
     unsigned names_in_record;
     /* numbers of cleanups after unlinks, and of garbage deletion requests, in flight */
-    unsigned burials, reclaiming;
+    unsigned link_cleanups, reclaiming;
     bool is_reclaim_held; /* true while reclaim_hold() has suspended the deletion of garbage */
     uint64_t timer;
     /* callback of reclaim_finish(): all garbage deletions and link cleanups have ended */

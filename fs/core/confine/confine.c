@@ -292,7 +292,7 @@ static int check_locally(const struct inode *top, const struct inode *inode)
         return -ESTALE;
     if (inode_is(top, &inode->seen))
         return 0;
-    if (top->fs->config.past)
+    if (top->fs->config.is_snapshot)
         return is_below_in_snapshot(top, inode) ? 0 : -ESTALE;
     return CONFINE_PENDING;
 }
@@ -301,7 +301,7 @@ int confine_check(struct confinement *confinement, uint64_t node, confine_done_f
 {
     struct fs *fs = confinement->fs;
     struct inode *inode = inode_get(fs, node);
-    if (inode == NULL && (fs->config.past || confinement->top->control != CONTROL_NONE))
+    if (inode == NULL && (fs->config.is_snapshot || confinement->top->control != CONTROL_NONE))
         return -ESTALE;
     int result = inode ? check_locally(confinement->top, inode) : CONFINE_PENDING;
     if (result != CONFINE_PENDING)

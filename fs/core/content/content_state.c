@@ -91,7 +91,7 @@ void content_state(struct state_io *io, struct content *content)
     state_require(io, content->name <= NAME_LOST && content->origin <= ORIGIN_ABANDONED &&
                           content->failure <= 0 && content_invariant(content) &&
                           content_is_at_rest(content) &&
-                          (content->doomed_ns == 0 || !content->fs->config.past));
+                          (content->doomed_ns == 0 || !content->fs->config.is_snapshot));
     state_end(io, group);
     if (state_is_read(io))
         content_announce(content);

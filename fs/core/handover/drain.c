@@ -157,7 +157,7 @@ const char *fs_handover_unfinished(const struct fs *fs)
     if (announcer_is_parking(fs->face.announcer))
         return "the announcement of open files";
     if (fs->store.under_way != locks_watch_count(fs) || fs->store.pauses > 0 ||
-        fs->chunks->burials > 0 || !list_empty(&fs->chunks->send_queue) ||
+        fs->chunks->link_cleanups > 0 || !list_empty(&fs->chunks->send_queue) ||
         !list_empty(&fs->decided))
         return "requests to the storage nodes";
     if (dir_times_are_pending(fs))

@@ -368,7 +368,7 @@ void dir_times_on_version(struct inode *directory, const struct seen *seen)
 void dir_times_on_listing(struct inode *directory, uint32_t thread)
 {
     struct fs *fs = directory->fs;
-    if (directory == fs->root && op_none(&directory->seen.op) && !fs->config.past &&
+    if (directory == fs->root && op_none(&directory->seen.op) && !fs->config.is_snapshot &&
         compat_is_nfs_server(fs, thread))
         dir_times_update(fs, inode_prefix(directory), fs_wall_ns(fs), &directory->seen.attributes);
 }

@@ -36,7 +36,7 @@ static bool is_outdated(const struct trash_check *check, const struct inode *ino
 {
     uint64_t read_ns = inode->seen.listed ? 0 : inode->seen.at_ns;
     uint64_t age_max_ns = check->is_confirming ? 0 : FRESH_MS * 1000000ull;
-    if (inode != check->directory && inode->fs->config.past)
+    if (inode != check->directory && inode->fs->config.is_snapshot)
         return false;
     return inode->name_checked_ns < check->since_ns &&
            (read_ns == 0 || read_ns + age_max_ns <= check->since_ns);

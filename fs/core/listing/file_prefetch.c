@@ -117,7 +117,7 @@ static void listed_dir_add(struct file_prefetch *prefetch, struct listed_dir *di
 void file_prefetch_note_page(const struct dir *page)
 {
     struct fs *fs = page->inode->fs;
-    if (fs->config.find_lease == NULL || fs->config.asks_always || fs->config.past)
+    if (fs->config.find_lease == NULL || fs->config.asks_always || fs->config.is_snapshot)
         return;
     if (fs->file_prefetch == NULL) {
         fs->file_prefetch = base_alloc(sizeof *fs->file_prefetch);

@@ -283,7 +283,7 @@ static void opendir_on_name_checked(void *arg, int error)
 void fs_opendir(struct fs *fs, uint64_t id, struct fs_caller caller, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
-    if (inode == NULL || !stale_name_is_possible(&inode->seen) || fs->config.past ||
+    if (inode == NULL || !stale_name_is_possible(&inode->seen) || fs->config.is_snapshot ||
         store_is_silent(fs)) {
         opendir_answer(fs, inode, caller, done, arg);
         return;

@@ -320,7 +320,7 @@ bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, u
 
 void quotas_new(struct fs *fs)
 {
-    if (fs->config.quotas == FS_QUOTAS_IGNORE || fs->config.past)
+    if (fs->config.quotas == FS_QUOTAS_IGNORE || fs->config.is_snapshot)
         return;
     fs->quotas = base_alloc(sizeof *fs->quotas);
 }

@@ -65,7 +65,7 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     if (inode == inode->fs->root) {
         /* Every path begins at the root, so its cached attributes are used if its replicas do not
          * answer in time. Only a snapshot reports the error. */
-        bool in_snapshot = inode->fs->config.past;
+        bool in_snapshot = inode->fs->config.is_snapshot;
         if (error == 0)
             inode_cache_reply(inode, seen);
         else if (in_snapshot && error == -ENOENT) /* never changed: the defaults apply */
@@ -137,14 +137,15 @@ static void get_begin(struct attr_op *op)
     struct fs *fs = inode->fs;
     op->asked_ns = fs_now_ns(fs);
     bool nowhere = inode_is_unlinked(inode) && !inode_needs_search(inode);
-    bool root = inode == fs->root, final = root && fs->config.past && inode->seen.at_ns != 0;
+    bool root = inode == fs->root, final = root && fs->config.is_snapshot && inode->seen.at_ns != 0;
     if (inode_may_rebase(inode) && !nowhere && !inode_is_leased(inode) && !store_is_silent(fs))
         inode_revalidate_attr(inode, PATIENCE_MS, get_on_base_read, op);
     else if (inode->control || final || nowhere || inode_has_local_state(inode) ||
              inode_is_current(inode))
         attr_followed(op, 0);
     else
-        inode_revalidate_attr(inode, root && !fs->config.past ? PATIENCE_MS : 0, get_seen, op);
+        inode_revalidate_attr(inode, root && !fs->config.is_snapshot ? PATIENCE_MS : 0, get_seen,
+                              op);
 }
 
 void fs_getattr(struct fs *fs, uint64_t id, uint64_t handle_id, fs_done_fn *done, void *arg)

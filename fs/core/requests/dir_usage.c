@@ -52,7 +52,7 @@ static void usage_on_counted(void *arg, const struct toystore_result *result)
 void dir_usage_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn *done, void *arg)
 {
     struct inode *inode = inode_get(fs, id);
-    bool counts = inode != NULL && inode->control == CONTROL_NONE && !fs->config.past &&
+    bool counts = inode != NULL && inode->control == CONTROL_NONE && !fs->config.is_snapshot &&
                   (inode == fs->root || inode->seen.kind == TOYSTORE_DIRECTORY);
     if (!counts) {
         answer_error(inode == NULL ? -ESTALE : -ENODATA, done, arg);

@@ -249,7 +249,8 @@ static void step(void *arg)
     struct list *queue = &sweep->leftovers.queue;
     uint64_t now_ns = fs_now_ns(fs);
     size_t left = has_majority(sweep) ? sweep->leftovers.by_id.count : 0;
-    for (; left > 0 && !list_empty(queue) && sweep->reads + fs->chunks->burials < ATTEMPTS_AT_ONCE;
+    for (; left > 0 && !list_empty(queue) &&
+           sweep->reads + fs->chunks->link_cleanups < ATTEMPTS_AT_ONCE;
          left--) {
         struct leftover *leftover = container_of(list_pop_front(queue), struct leftover, link);
         list_push_back(queue, &leftover->link);
@@ -313,7 +314,7 @@ static enum sweep_progress progress_of(struct fs *fs)
         return SWEEP_AT_REST;
     dir_times_flush(fs);
     reclaim_run(fs);
-    if (fs_idle(fs) && fs->chunks->burials == 0 && list_empty(&fs->chunks->garbage) &&
+    if (fs_idle(fs) && fs->chunks->link_cleanups == 0 && list_empty(&fs->chunks->garbage) &&
         !dir_times_are_pending(fs))
         return SWEEP_AT_REST;
     return store_is_silent(fs) ? SWEEP_WAITS_IN_VAIN : SWEEP_WORKS;
@@ -344,7 +345,7 @@ bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep)
     LIST_ITEMS (struct fs, fs, &leftovers->file_systems, sibling) {
         const struct chunks *chunks = fs->chunks;
         bool has_garbage = !list_empty(&chunks->garbage) || !list_empty(&chunks->unnamed);
-        if (chunks->burials > 0 || (has_garbage && !chunks->is_reclaim_held))
+        if (chunks->link_cleanups > 0 || (has_garbage && !chunks->is_reclaim_held))
             return true;
     }
     return leftovers->by_id.count > 0 || leftovers->has_forgotten;

@@ -120,7 +120,7 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
 void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_done_fn *done,
                   void *arg)
 {
-    if (fs->config.past) { /* every lock in a snapshot is granted, so none is in the way */
+    if (fs->config.is_snapshot) { /* every lock in a snapshot is granted, so none is in the way */
         answer_ok(done, arg);
         return;
     }

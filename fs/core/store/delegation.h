@@ -11,7 +11,7 @@
 /* Returns true if the node may answer this file system's requests from a delegation. */
 static inline bool fs_delegates(const struct fs *fs)
 {
-    return fs->config.delegates && !fs->config.past && fs_allows(fs, PROTOCOL_DELEGATIONS);
+    return fs->config.delegates && !fs->config.is_snapshot && fs_allows(fs, PROTOCOL_DELEGATIONS);
 }
 
 /* Queries the node's directory delegations with a get of a KEY_DELEGATION_ key, for `file` if that

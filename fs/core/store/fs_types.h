@@ -93,7 +93,7 @@ struct fs_config {
      * never before returning. NULL: there are no mappings. */
     void (*write_back)(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
                        void *done_arg);
-    bool past; /* true if the file system is a read-only view of a snapshot */
+    bool is_snapshot; /* true if the file system is a read-only view of a snapshot */
     enum fs_quotas quotas;
     bool locks; /* support cluster-wide locks; otherwise locks are refused */
     /* true if it shares its session with file systems that do not know its open files */
