@@ -1,7 +1,7 @@
 /* A map of paths on disk; see path_map.h. */
 #include "backup/path_map.h"
 
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "tree/paths.h"
 
 /* The header of a record in the log. The path with its NUL and the value follow. */

@@ -1,5 +1,5 @@
-/* A map from paths to values in the scratch space of the process (client/spill.h), for paths that
- * come in the order of an archive, which may be any.
+/* A map from paths to values in the scratch space of the process (client/spill_file.h), for paths
+ * that come in the order of an archive, which may be any.
  *
  * Changes are appended to a log, and a hash table is brought up to date only for a lookup. A path
  * that sorts after all others needs neither, so an archive in name order costs few random reads.

@@ -1,8 +1,8 @@
-/* Sorts clean paths, each with a value, in a fixed amount of memory (base/sorter.h). */
+/* Sorts clean paths, each with a value, in a fixed amount of memory (base/external_sorter.h). */
 #ifndef TOYSTORE_FS_BACKUP_PATH_SORTER_H
 #define TOYSTORE_FS_BACKUP_PATH_SORTER_H
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 
 enum path_order {
     PATHS_PARENTS_FIRST, /* a directory before its entries, by path_compare() */

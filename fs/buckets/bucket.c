@@ -3,12 +3,12 @@
 
 #include "base/utf8.h"
 #include "client/files/file_extents.h"
-#include "client/files/forgotten_version.h"
+#include "client/files/erased_object_version.h"
 #include "client/client.h"
 #include "fs/core/store/keys.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/key.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

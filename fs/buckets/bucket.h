@@ -6,8 +6,8 @@
 #ifndef TOYSTORE_FS_BUCKETS_BUCKET_H
 #define TOYSTORE_FS_BUCKETS_BUCKET_H
 
-#include "buckets/saved_key.h"
-#include "client/files/store_io.h"
+#include "buckets/object_version_list.h"
+#include "client/files/blocking_store_io.h"
 
 /* An open S3 bucket. Starts zeroed, except for `io`, `node` and `path`, which are borrowed. */
 struct bucket {

@@ -2,7 +2,7 @@
 #include "buckets/import_priv.h"
 
 #include "vfs/trusted_clock.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

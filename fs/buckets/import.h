@@ -2,14 +2,14 @@
  *
  * Whatever an archive or a sender says, no version that is locked here is deleted or replaced, and
  * no lock is shortened; only lost data is filled in. The version store enforces that, because no
- * call bypasses governance; this module notes each such attempt as a *refusal* (refusals.h).
- * Nothing here changes the contents of a visible file.
+ * call bypasses governance; this module notes each such attempt as a *refusal*
+ * (object_lock_refusals.h). Nothing here changes the contents of a visible file.
  *
  * Every step can be repeated. Failures are printed and counted, and the import goes on. */
 #ifndef TOYSTORE_FS_BUCKETS_IMPORT_H
 #define TOYSTORE_FS_BUCKETS_IMPORT_H
 
-#include "buckets/refusals.h"
+#include "buckets/object_lock_refusals.h"
 
 struct import_outcome {
     unsigned failures;
@@ -40,7 +40,7 @@ bool import_settings(struct import *import, const struct bucket_settings *wanted
 /* Enables the bucket's paused lifecycle rules, and prints and logs that. False on failure. */
 bool import_activate_rules(struct import *import);
 
-/* ---- versions (import.c, import_file.c) ----
+/* ---- versions (import.c, import_current_object.c) ----
  *
  * Each step for a key takes several round trips, and most also disk syncs. So a step has one
  * function that starts it and another that waits, and a caller takes many keys through each step

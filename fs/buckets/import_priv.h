@@ -1,4 +1,4 @@
-/* Internal functions of the import of S3 object versions (import.c, import_file.c). */
+/* Internal functions of the import of S3 object versions (import.c, import_current_object.c). */
 #ifndef TOYSTORE_FS_BUCKETS_IMPORT_PRIV_H
 #define TOYSTORE_FS_BUCKETS_IMPORT_PRIV_H
 

@@ -70,7 +70,7 @@ struct cli {
 int run_put(struct cli *cli);
 int run_get(struct cli *cli);
 int run_rm(struct cli *cli);
-/* trees.c: */
+/* recursive_copy_remove.c: */
 int run_rm_tree(struct cli *cli);
 int run_cp(struct cli *cli);
 /* list.c: */
@@ -97,20 +97,20 @@ int run_disks(struct cli *cli);
 int run_du(struct cli *cli);
 /* du_physical.c: */
 int du_physical(struct cli *cli, const char *directory);
-/* forget.c: `toystore history --forget PATH`. */
+/* history_forget.c: `toystore history --forget PATH`. */
 int run_forget(struct cli *cli);
 /* locks.c: */
 int run_locks(struct cli *cli);
-/* report.c: */
+/* bug_report.c: */
 int run_bug_report(struct cli *cli);
 const char *bug_report_usage_problem(const struct cli *cli); /* or NULL */
-/* log.c: */
+/* admin_log.c: */
 int run_log(struct cli *cli);
 const char *log_usage_problem(const struct cli *cli); /* or NULL */
 /* top.c: */
 int run_top(struct cli *cli);
 const char *top_usage_problem(const struct cli *cli); /* or NULL */
-/* losses.c: */
+/* data_losses.c: */
 int run_losses(struct cli *cli);
 const char *losses_usage_problem(const struct cli *cli); /* or NULL */
 /* mirror.c: */
@@ -120,7 +120,7 @@ const char *mirror_usage_problem(const struct cli *cli);  /* or NULL */
 const char *receive_usage_problem(const struct cli *cli); /* or NULL */
 /* quota.c: */
 int run_quota(struct cli *cli);
-/* class.c: */
+/* storage_class.c: */
 int run_class(struct cli *cli);
 const char *class_usage_problem(const struct cli *cli); /* or NULL */
 /* cluster.c: */
@@ -136,7 +136,7 @@ int run_replace(struct cli *cli);
 int run_status(struct cli *cli);
 /* secret.c: */
 int run_secret(struct cli *cli);
-/* key.c: */
+/* s3_access_key.c: */
 int run_key(struct cli *cli);
 const char *key_usage_problem(const struct cli *cli); /* or NULL */
 /* help.c: */

@@ -2,7 +2,7 @@
 #include "cli/columns.h"
 
 #include "base/buf.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "base/utf8.h"
 #include "client/size.h"
 

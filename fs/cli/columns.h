@@ -7,7 +7,7 @@
 /* Returns `name` as it is printed in a listing that scripts may parse, such as that of ls. On a
  * terminal this is quote_name_bytes(). Elsewhere a name stays as it is, also with quotes or in
  * Latin-1, unless it has a control character or could be taken for a quoted name. The result is a
- * temporary string (quote.h). */
+ * temporary string (name_quoting.h). */
 const char *columns_listed_name(struct slice name);
 /* Returns the path `directory`/`name`, quoted for a listing like columns_listed_name(). If both are
  * empty, returns "/". */

@@ -4,7 +4,7 @@
 
 #include "client/connection/dial.h"
 #include "cli/snapshot_time.h"
-#include "cli/suspicious.h"
+#include "cli/mistyped_argument_warnings.h"
 #include "options/mistyped.h"
 #include "system/release.h"
 

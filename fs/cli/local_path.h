@@ -1,9 +1,9 @@
 /* Follows a path of this machine to find out whether it leads into a toystore mount, and asks that
- * mount for its cluster. No function waits without limit for a mount; see local_call.h. */
+ * mount for its cluster. No function waits without limit for a mount; see syscall_timeout.h. */
 #ifndef TOYSTORE_CLI_LOCAL_PATH_H
 #define TOYSTORE_CLI_LOCAL_PATH_H
 
-#include "cli/local_call.h"
+#include "cli/syscall_timeout.h"
 #include "base/mountinfo.h"
 
 struct local_path {

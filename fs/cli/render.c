@@ -1,8 +1,8 @@
 #include "cli/render.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "cli/columns.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -49,7 +49,7 @@ static char *member_line(const json_t *object, const char *key)
     return one_line(value);
 }
 
-/* Returns true for a member that only repeats the bytes of another one; see json_names.h. */
+/* Returns true for a member that only repeats the bytes of another one; see json_file_names.h. */
 static bool is_hex(const char *key)
 {
     const char *suffix = strrchr(key, '_');

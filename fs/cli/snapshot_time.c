@@ -3,7 +3,7 @@
 
 #include "base/utf8.h"
 #include "client/settings/snapshot_settings.h"
-#include "cli/parse/when.h"
+#include "cli/parse/time_and_duration.h"
 #include "fs/core/store/report_decode.h"
 
 #include <ctype.h>

@@ -6,8 +6,9 @@
 #include "client/settings/snapshots.h"
 
 /* Makes the command's connection read from the snapshot that `word` selects: a name, or a time or
- * age as in parse/when.h. Unless the word is that snapshot's name or exact time, prints the choice
- * to standard error. Returns false after printing the cause and setting cli->client.exit_status. */
+ * age as in parse/time_and_duration.h. Unless the word is that snapshot's name or exact time,
+ * prints the choice to standard error. Returns false after printing the cause and setting
+ * cli->client.exit_status. */
 bool snapshot_switch_to(struct cli *cli, const char *word);
 /* Returns true if `word` is the name of a snapshot, a time or an age. */
 bool snapshot_may_be_meant(struct cli *cli, const char *word);

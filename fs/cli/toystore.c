@@ -1,14 +1,14 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/columns.h"
 #include "cli/command.h"
-#include "client/connection/leftovers.h"
+#include "client/connection/unfinished_cleanups.h"
 #include "cli/snapshot_time.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "cli/path_argument.h"
-#include "cli/secret_denied.h"
+#include "cli/secret_permission_error.h"
 #include "cli/working_directory.h"
-#include "secret/guard.h"
+#include "secret/credentials.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -2,11 +2,11 @@
 #include "watch.h"
 
 #include "base/clock.h"
-#include "base/output.h"
-#include "base/quote.h"
-#include "client/waiting.h"
+#include "base/stdout_errors.h"
+#include "base/name_quoting.h"
+#include "client/wait_messages.h"
 #include "cli/columns.h"
-#include "cli/rebalance_line.h"
+#include "cli/rebalance_progress_line.h"
 
 #include <stdio.h>
 #include <stdlib.h>

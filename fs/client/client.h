@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CLIENT_CLIENT_H
 #define TOYSTORE_FS_CLIENT_CLIENT_H
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "client/connection/remote.h"
 
 enum {

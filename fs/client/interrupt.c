@@ -1,7 +1,7 @@
 /* Deferred signals; see interrupt.h. */
 #include "client/interrupt.h"
 
-#include "base/output.h"
+#include "base/stdout_errors.h"
 
 #include <signal.h>
 

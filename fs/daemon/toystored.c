@@ -1,27 +1,27 @@
 /* toystored: a storing node as a process: options in, log lines out, a clean stop on SIGTERM. As a
  * service it also tells systemd when the node serves, and what the node waits for. */
 #include "startup/host.h"
-#include "startup/host_watch.h"
+#include "startup/address_watch.h"
 #include "system/sd_notify.h"
 #include "options/options.h"
 #include "system/memory_trim.h"
 #include "options/mistyped.h"
-#include "embed/node_leftovers.h"
+#include "embed/node_pending_cleanups.h"
 #include "embed/node_load.h"
 #include "embed/node_thread.h"
 #include "system/oom_score.h"
 #include "system/process.h"
 #include "system/release.h"
 
-#include "base/output.h"
-#include "base/quote.h"
+#include "base/stdout_errors.h"
+#include "base/name_quoting.h"
 #include "embed/backend_node.h"
 #include "http/http.h"
 #include "s3/orderly_stop.h"
 #include "s3/server.h"
-#include "tree/trash_keeper.h"
+#include "tree/trash_background_purge.h"
 #include "embed/trusted_clock_keeper.h"
-#include "io/recovery/progress.h"
+#include "io/recovery/repair_progress.h"
 #include "secret/secrets.h"
 
 #include <limits.h>

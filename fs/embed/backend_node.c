@@ -2,7 +2,7 @@
 #include "embed/backend_node.h"
 
 #include "embed/node_degraded.h"
-#include "embed/node_leftovers.h"
+#include "embed/node_pending_cleanups.h"
 #include "embed/node_thread.h"
 #include "embed/node_transfers.h"
 

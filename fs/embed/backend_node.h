@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_STORE_BACKEND_NODE_H
 #define TOYSTORE_FS_STORE_BACKEND_NODE_H
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 /* Returns a backend that passes requests and timers to the embedded node *node. It keeps the
  * pointer `node`. The caller sets *node to NULL once the node, and with it its timers, is freed. */

@@ -2,26 +2,26 @@
  * caller's, and what makes the calls safe from any thread.
  *
  * Enters from any program; leaves to the node's thread by driver_post. */
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "base/clock.h"
 #include "embed/node_degraded.h"
-#include "startup/hold_file.h"
-#include "embed/node_facts.h"
-#include "embed/node_waits.h"
-#include "embed/node_leftovers.h"
+#include "startup/upgrade_hold_file.h"
+#include "embed/node_state_accessors.h"
+#include "embed/node_unresponsive_peers.h"
+#include "embed/node_pending_cleanups.h"
 #include "embed/node_transfers.h"
 #include "embed/node_thread.h"
 #include "options/options.h"
 
-#include "fs/core/open/announcer.h"
-#include "fs/core/open/census.h"
-#include "fs/core/requests/deferred.h"
+#include "fs/core/open/open_file_announcer.h"
+#include "fs/core/open/cluster_open_files.h"
+#include "fs/core/requests/flush_deferred_changes.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/garbage_collector.h"
-#include "fs/core/requests/leftover_sweep.h"
+#include "fs/core/requests/cleanup_retry.h"
 #include "secret/secrets.h"
 #include "embed/backend_node.h"
-#include "vfs/simple.h"
+#include "vfs/rpc_put_delete.h"
 
 #include <sched.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_NODE_LOAD_H
 #define TOYSTORE_NODE_LOAD_H
 
-#include "core/state/load.h"
+#include "core/state/load_counters.h"
 
 struct toystore;
 

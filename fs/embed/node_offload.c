@@ -1,7 +1,7 @@
 /* Runs the jobs of the servers in a node's process on the node's worker threads. */
 #include "embed/node_offload.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "io/offload.h"
 #include "embed/node_thread.h"
 

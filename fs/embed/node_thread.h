@@ -5,7 +5,7 @@
 #include "startup/node.h"
 
 #include "base/base.h"
-#include "base/text.h"
+#include "base/text_file.h"
 #include "fs/core/chunks/transfer_queue.h"
 #include "system/spool.h"
 
@@ -29,7 +29,7 @@ struct toystore {
     /* Deletes unused chunks; NULL on a node that stores no data. */
     struct garbage_collector *collector;
     struct transfer_queues transfers;
-    struct spool spool; /* local file that saves unfinished cleanups; see node_leftovers.h */
+    struct spool spool; /* local file that saves unfinished cleanups; see node_pending_cleanups.h */
     char *data;         /* path of the node's data directory, or NULL */
     /* Watches the file that holds back upgrades; NULL on a node that stores no data. */
     struct hold_watch *hold_watch;

@@ -3,7 +3,7 @@
  * timer on the node's thread. */
 #include "embed/node_thread.h"
 
-#include "secret/guard.h"
+#include "secret/credentials.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,9 +5,9 @@
  * bulk thread, callbacks use only `struct transfer`, which the loop does not touch meanwhile. */
 #include "http/connection.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/clock.h"
-#include "http/escape.h"
+#include "http/percent_encoding.h"
 #include "http/headers.h"
 #include "embed/node_offload.h"
 

@@ -1,7 +1,7 @@
 /* GET and HEAD of a file. The first piece is read before the status is sent, so most failures get a
  * status and a reason. A later failure can only break the connection. */
-#include "http/escape.h"
-#include "http/exchange.h"
+#include "http/percent_encoding.h"
+#include "http/request_state.h"
 #include "http/headers.h"
 #include "http/snapshot_view.h"
 

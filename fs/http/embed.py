@@ -1,4 +1,4 @@
-"""embed.py PAGE OUTPUT DEPFILE: writes an HTML page as C source, for page.h.
+"""embed.py PAGE OUTPUT DEPFILE: writes an HTML page as C source, for embedded_pages.h.
 
 A line `@NAME.css@` or `@NAME.js@` is replaced by that file from the page's directory. The page's
 Content-Security-Policy gets the hashes of its scripts and styles, so that nothing else runs in it."""
@@ -24,7 +24,7 @@ def hashes(element):
 
 page = re.sub(rb"^@(\w+\.(?:css|js))@\n", include, source.read_bytes(), flags=re.MULTILINE)
 rows = "".join("    " + ", ".join(map(str, page[at:at + 20])) + ",\n" for at in range(0, len(page), 20))
-output.write_text(f"""#include "http/page.h"
+output.write_text(f"""#include "http/embedded_pages.h"
 
 static const uint8_t text[] = {{
 {rows}}};

@@ -2,7 +2,7 @@
 #include "http/html.h"
 
 #include "base/utf8.h"
-#include "http/escape.h"
+#include "http/percent_encoding.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #ifndef TOYSTORE_FS_HTTP_HTML_H
 #define TOYSTORE_FS_HTTP_HTML_H
 
-#include "http/exchange.h"
-#include "http/page.h"
+#include "http/request_state.h"
+#include "http/embedded_pages.h"
 
 #include <time.h>
 

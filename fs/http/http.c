@@ -1,9 +1,9 @@
 /* http: the life of one HTTP request, from its headers to its response. */
-#include "base/quote.h"
-#include "http/exchange.h"
+#include "base/name_quoting.h"
+#include "http/request_state.h"
 
-#include "http/cluster.h"
-#include "http/escape.h"
+#include "http/cluster_health.h"
+#include "http/percent_encoding.h"
 #include "http/headers.h"
 #include "http/listener.h"
 #include "http/snapshot_view.h"

@@ -4,7 +4,7 @@
 
 #include "base/list.h"
 #include "http/connection.h"
-#include "http/listener_step.h"
+#include "http/shutdown_steps.h"
 
 struct listener_address {
     /* Name and value of the address option, such as "--http", for messages. */

@@ -3,7 +3,7 @@
  *
  * The store lists names in hash order, so sorting a whole directory would cost a read of all of it
  * for every page. An HTML page therefore takes the next entries in hash order, and sorts those. */
-#include "http/escape.h"
+#include "http/percent_encoding.h"
 #include "http/headers.h"
 #include "http/html.h"
 

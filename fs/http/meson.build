@@ -8,20 +8,20 @@ foreach name : ['files', 'status', 'versions']
     command: [import('python').find_installation(), '@INPUT0@', '@INPUT1@', '@OUTPUT@', '@DEPFILE@'])
 endforeach
 # What clients send, decoded: by itself, for the tests.
-http_text_lib = static_library('toystore_http_text', files('content_type.c', 'escape.c', 'fields.c', 'headers.c',
+http_text_lib = static_library('toystore_http_text', files('content_type.c', 'percent_encoding.c', 'form_fields.c', 'headers.c',
   'multipart.c'),
   include_directories: include, link_with: base_lib)
 http_lib = static_library('toystore_http', files(
-  'admission.c',
-  'archive.c',
-  'cluster.c',
-  'conditions.c',
+  'access_control.c',
+  'tar_download.c',
+  'cluster_health.c',
+  'preconditions.c',
   'connection.c',
-  'control.c',
-  'credentials.c',
+  'status_routes.c',
+  'tls_certificate.c',
   'download.c',
-  'files.c',
-  'form.c',
+  'file_requests.c',
+  'form_upload.c',
   'html.c',
   'http.c',
   'listener.c',
@@ -29,10 +29,10 @@ http_lib = static_library('toystore_http', files(
   'metrics.c',
   'metrics_cluster.c',
   'quorum_probe.c',
-  'renewal.c',
+  'credential_reload.c',
   'snapshot_view.c',
   'upload.c',
-  'versions.c',
+  'file_versions.c',
   'vfs_pool.c',
   ), pages, include_directories: include,
   link_with: http_text_lib, dependencies: [jansson, microhttpd, gnutls, openssl])

@@ -1,11 +1,11 @@
 /* metrics: the node's metrics for Prometheus: as OpenMetrics if the client accepts it, otherwise in
  * the older text format, which differs in the names of counters. */
 #include "http/metrics.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "base/utf8.h"
 #include "embed/node_load.h"
 
-#include "http/cluster.h"
+#include "http/cluster_health.h"
 #include "http/headers.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* metrics_cluster: the verdict as metrics, and the ages of the last backup and of the mirrors. A
  * value that is unknown has no sample. */
-#include "http/cluster.h"
+#include "http/cluster_health.h"
 #include "http/metrics.h"
 
 static void add_gauge(struct metrics_page *page, const char *name, bool is_known,

@@ -1,10 +1,10 @@
 /* PUT and DELETE.
  *
- * With preconditions, the file is inspected first (conditions.c). A body that is already in memory
- * is then stored by vfs_put(). A streamed body goes through the same calls one by one, while the
- * next piece arrives; the connection waits when that is complete, and from the end of the body
+ * With preconditions, the file is inspected first (preconditions.c). A body that is already in
+ * memory is then stored by vfs_put(). A streamed body goes through the same calls one by one, while
+ * the next piece arrives; the connection waits when that is complete, and from the end of the body
  * until the response. After an error, the rest of the body is discarded. */
-#include "http/exchange.h"
+#include "http/request_state.h"
 #include "http/headers.h"
 
 static void upload_on_stored(void *arg, const struct vfs_result *result)

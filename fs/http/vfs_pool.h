@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_HTTP_VFS_POOL_H
 #define TOYSTORE_FS_HTTP_VFS_POOL_H
 
-#include "fs/core/store/budget.h"
+#include "fs/core/store/memory_budget.h"
 #include "vfs/vfs.h"
 
 enum { VFS_POOL_IDLE_MAX = 32 };

@@ -1,7 +1,7 @@
 /* Reads buckets for a mirror; see bucket_io.h. */
 #include "mirror/bucket_io.h"
 
-#include "mirror/cuts.h"
+#include "mirror/mirror_snapshots.h"
 #include "mirror/format/buckets.h"
 
 #include <stdlib.h>

@@ -2,9 +2,9 @@
 #ifndef TOYSTORE_FS_MIRROR_BUCKET_IO_H
 #define TOYSTORE_FS_MIRROR_BUCKET_IO_H
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "buckets/bucket.h"
-#include "mirror/trees.h"
+#include "mirror/tree_access.h"
 
 /* Opens a directory of a scanned tree as a bucket. */
 struct bucket bucket_of_entry(struct scanned_tree *scanned, uint32_t entry);

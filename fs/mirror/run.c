@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "base/text.h"
-#include "client/settings/job_record.h"
+#include "base/text_file.h"
+#include "client/settings/job_outcome_record.h"
 #include "client/settings/snapshot_settings.h"
 #include "fs/core/store/report_decode.h"
 

@@ -1,13 +1,13 @@
 /* What all parts of a run of `toystore mirror` or `toystore receive` share.
  *
  * Either side may be killed at any point, and the next run continues. An error therefore takes the
- * same path as a kill: run_stop() (client/run_end.h) prints the cause and ends the process. The
+ * same path as a kill: run_stop() (client/fatal_exit.h) prints the cause and ends the process. The
  * functions of this directory that do I/O return only if they have succeeded, unless they say
  * otherwise. */
 #ifndef TOYSTORE_FS_MIRROR_RUN_H
 #define TOYSTORE_FS_MIRROR_RUN_H
 
-#include "client/run_end.h"
+#include "client/fatal_exit.h"
 #include "mirror/mirror.h"
 #include "vfs/mirror_name.h"
 

@@ -7,10 +7,10 @@
 #include "http/http.h"
 #include "mount/point.h"
 #include "s3/server.h"
-#include "tree/trash_keeper.h"
+#include "tree/trash_background_purge.h"
 #include "embed/trusted_clock_keeper.h"
 
-#include "startup/hold_file.h"
+#include "startup/upgrade_hold_file.h"
 #include "startup/host.h"
 #include "embed/node_load.h"
 #include "secret/secrets.h"

@@ -5,7 +5,7 @@
 #include "fs/core/requests/fs.h"
 
 #include "io/open_files_hook.h"
-#include "embed/node_facts.h"
+#include "embed/node_state_accessors.h"
 #include "embed/node_thread.h"
 
 static bool is_open(void *arg, const struct toystore_op *file)

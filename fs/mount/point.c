@@ -3,7 +3,7 @@
 #include "mount/mount_table.h"
 
 #include "base/hash.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 #include "mount/command_line.h"
 #include "mount/fuse/handover_wire.h"
 #include "mount/mount_table.h"
-#include "mount/namespace.h"
+#include "mount/mount_namespace.h"
 
 #include <fcntl.h>
 #include <limits.h>

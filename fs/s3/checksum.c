@@ -4,7 +4,7 @@
 #include "s3/checksum.h"
 
 #include "base/byte_order.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 
 #include <isa-l/crc.h>
 #include <isa-l/crc64.h>

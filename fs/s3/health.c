@@ -2,7 +2,7 @@
  * The others say what /.toystore/health says: whether reads and writes would reach their quorums.
  */
 #include "http/quorum_probe.h"
-#include "s3/exchange.h"
+#include "s3/request_state.h"
 
 static void health_on_probed(void *arg, const struct toystore_result *result)
 {

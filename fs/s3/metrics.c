@@ -2,8 +2,8 @@
  * first request. */
 #include "http/metrics.h"
 #include "embed/node_load.h"
-#include "s3/bucket/directory.h"
-#include "s3/exchange.h"
+#include "s3/bucket/directory_listing.h"
+#include "s3/request_state.h"
 
 #include <inttypes.h>
 

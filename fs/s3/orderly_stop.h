@@ -3,13 +3,13 @@
  *
  *   1. The servers take no further request, and those in progress get 30 s.
  *   2. The remaining requests are broken off, and clean up after themselves.
- *   3. The background work of all requests is finished (node_leftovers.h).
+ *   3. The background work of all requests is finished (node_pending_cleanups.h).
  *
  * All this takes up to 45 s. The node then needs up to 9 s, and its unit allows 60 s. */
 #ifndef TOYSTORE_FS_S3_ORDERLY_STOP_H
 #define TOYSTORE_FS_S3_ORDERLY_STOP_H
 
-#include "embed/node_leftovers.h"
+#include "embed/node_pending_cleanups.h"
 
 struct orderly_stop {
     struct toystore *node;

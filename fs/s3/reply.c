@@ -1,5 +1,5 @@
 /* Responses that are complete when they are made, errors, and the headers of all responses. */
-#include "s3/exchange.h"
+#include "s3/request_state.h"
 
 /* ---- headers ---- */
 

@@ -13,10 +13,10 @@
 #ifndef TOYSTORE_FS_S3_REQUEST_H
 #define TOYSTORE_FS_S3_REQUEST_H
 
-#include "s3/auth/grant.h"
+#include "s3/auth/key_permissions.h"
 #include "s3/checksum.h"
 #include "s3/errors.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 #include "s3/operations.h"
 #include "s3/xml.h"
 #include "vfs/versions/versions.h"
@@ -116,7 +116,8 @@ struct vfs *s3_vfs(struct s3_request *request);
 /* Returns true if the cluster has this protocol version active, such as PROTOCOL_GRANTS. */
 bool s3_cluster_allows(struct s3_request *request, unsigned version);
 /* Takes over `upload`, which is open for reading in s3_vfs(). If this UploadPart succeeds, the file
- * stays open for the next one with the same uploadId, which then need not load it (parking.h). */
+ * stays open for the next one with the same uploadId, which then need not load it
+ * (open_upload_cache.h). */
 void s3_keep_open(struct s3_request *request, struct vfs_file *upload);
 /* Returns a second vfs like that of s3_vfs(), for work that must not share open files with the
  * first. */

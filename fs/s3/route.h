@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_S3_ROUTE_H
 #define TOYSTORE_FS_S3_ROUTE_H
 
-#include "s3/head.h"
+#include "s3/request_headers.h"
 
 /* A row of operations.def. */
 struct s3_route {
@@ -30,16 +30,16 @@ bool s3_route_check(struct s3_head *head, struct s3_request *request);
  * the query; those for SigV2 also Content-Type and Content-MD5. */
 bool s3_stands_for_header(const char *name);
 
-/* tolerance.c. These refuse the request if a parameter or header asks for a feature that the
- * operation lacks. Otherwise they remove from it whatever the operation does not use. */
+/* unsupported_parameters.c. These refuse the request if a parameter or header asks for a feature
+ * that the operation lacks. Otherwise they remove from it whatever the operation does not use. */
 bool s3_tolerate_parameters(struct s3_head *head, struct s3_request *request);
 bool s3_tolerate_headers(struct s3_head *head, struct s3_request *request,
                          enum s3_operation operation);
 /* Whether a parameter with this name selects an operation, a version or a part in Amazon S3. */
 bool s3_is_subresource(const char *name);
 
-/* rights.c. Whether the identity has the rights that the operation needs, apart from the right to
- * read a copy source. */
+/* access_rights.c. Whether the identity has the rights that the operation needs, apart from the
+ * right to read a copy source. */
 bool s3_rights_suffice(const struct s3_request *request);
 
 #endif

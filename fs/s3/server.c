@@ -4,7 +4,7 @@
 #include "core/state/state.h"
 #include "embed/node_thread.h"
 #include "options/options.h"
-#include "s3/exchange.h"
+#include "s3/request_state.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object.h"
 

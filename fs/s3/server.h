@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_S3_SERVER_H
 #define TOYSTORE_FS_S3_SERVER_H
 
-#include "http/listener_step.h"
+#include "http/shutdown_steps.h"
 
 #include <toystore/toystore.h>
 

@@ -2,7 +2,7 @@
  * element of the S3 model in botocore 1.43.107, and what MinIO's clients add. */
 #include "s3/xml_schema.h"
 
-#include "s3/head.h"
+#include "s3/request_headers.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "s3/xml.h"
 
 #include "base/utf8.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 
 #include <inttypes.h>
 #include <stdio.h>

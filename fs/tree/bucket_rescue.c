@@ -3,8 +3,8 @@
 
 #include "base/hash.h"
 #include "tree/paths.h"
-#include "vfs/vfs_snapshots.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_snapshot_exclusion.h"
+#include "vfs/vfs_rename_and_update.h"
 #include "vfs/vfs_trash.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #include "tree/clone_priv.h"
 
 #include "tree/trash_job.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

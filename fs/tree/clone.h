@@ -90,8 +90,8 @@ struct clone_options {
     /* Hard link table: maps the st_ino of each source file with several names to its copy. Clones
      * that run one after the other may share it. */
     struct scratch_map *links;
-    /* Id of the cleanup journal (journal.h) that logs each FILEID before its file record is stored,
-     * so that a crash leaves no orphan. 0 for no journal. */
+    /* Id of the cleanup journal (cleanup_journal.h) that logs each FILEID before its file record is
+     * stored, so that a crash leaves no orphan. 0 for no journal. */
     uint64_t journal_id;
     struct clone_totals *totals; /* counters of copied names and bytes, updated as the clone runs */
     /* Called for each entry that could not be copied completely; `kind` is its file type (S_IFMT).

@@ -2,7 +2,7 @@
 #include "tree/clone_priv.h"
 
 #include "fs/core/store/acl.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

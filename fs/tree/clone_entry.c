@@ -9,8 +9,8 @@
  * before, and otherwise only after the creation has met that name. */
 #include "tree/clone_priv.h"
 
-#include "base/sorter.h"
-#include "tree/journal.h"
+#include "base/external_sorter.h"
+#include "tree/cleanup_journal.h"
 #include "vfs/vfs_cleanup.h"
 #include "vfs/vfs_extents.h"
 #include "vfs/vfs_fingerprint.h"

@@ -2,12 +2,12 @@
 #include "tree/copy.h"
 
 #include "base/state_table.h"
-#include "tree/journal.h"
+#include "tree/cleanup_journal.h"
 #include "tree/trash_claim.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
-#include "vfs/vfs_workspace.h"
+#include "vfs/vfs_copy_workspace.h"
 
 #include <stdlib.h>
 

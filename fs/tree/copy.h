@@ -1,8 +1,8 @@
 /* copy: copies a tree atomically. The result of the clone (clone.h) appears complete and durable,
  * or not at all (protocol/trees.md#copies).
  *
- * It is claimed in the trash list, built in a workspace in the trash (vfs/vfs_workspace.h), and
- * then renamed. After a failure or a crash, a node deletes the workspace. */
+ * It is claimed in the trash list, built in a workspace in the trash (vfs/vfs_copy_workspace.h),
+ * and then renamed. After a failure or a crash, a node deletes the workspace. */
 #ifndef TOYSTORE_FS_TREE_COPY_H
 #define TOYSTORE_FS_TREE_COPY_H
 

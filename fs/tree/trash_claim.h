@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_TREE_TRASH_CLAIM_H
 #define TOYSTORE_FS_TREE_TRASH_CLAIM_H
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 #include "tree/trash_list.h"
 
 enum { TRASH_RENEWAL_MS = 3000 };

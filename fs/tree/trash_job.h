@@ -1,10 +1,10 @@
 /* trash_job: works on one entry of the trash list under a claim. It settles the tree's trash
- * snapshot (trash_snapshot.h), deletes the tree or the remains of the copy (reap.h), and keeps the
- * entry up to date for `toystore status`. */
+ * snapshot (trash_snapshot.h), deletes the tree or the remains of the copy (tree_delete.h), and
+ * keeps the entry up to date for `toystore status`. */
 #ifndef TOYSTORE_FS_TREE_TRASH_JOB_H
 #define TOYSTORE_FS_TREE_TRASH_JOB_H
 
-#include "tree/reap.h"
+#include "tree/tree_delete.h"
 
 /* Name prefix of an unfinished copy. The release with protocol version 8 builds a copy beside its
  * target, named by this prefix and trash_name_format(). */

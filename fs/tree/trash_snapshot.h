@@ -1,6 +1,6 @@
 /* trash_snapshot: takes the snapshot that has a removed tree in its final state, in the trash
- * (rules/history_trash.h, protocol/trees.md#trash-snapshots), and releases it if the undo snapshot
- * has the same tree.
+ * (rules/trash_snapshot_holds.h, protocol/trees.md#trash-snapshots), and releases it if the undo
+ * snapshot has the same tree.
  *
  * The history settings have the whole state, so any process may start at any time, and several may
  * work on one tree. If no snapshot can be taken for 5 minutes, or a disk is full, the state becomes
@@ -8,7 +8,7 @@
 #ifndef TOYSTORE_FS_TREE_TRASH_SNAPSHOT_H
 #define TOYSTORE_FS_TREE_TRASH_SNAPSHOT_H
 
-#include "rules/history_trash.h"
+#include "rules/trash_snapshot_holds.h"
 #include "vfs/vfs.h"
 
 /* How long a snapshot may keep failing before the obstacle counts as lasting. It exceeds the delay

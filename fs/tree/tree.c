@@ -2,7 +2,7 @@
 #include "tree/tree.h"
 
 #include "base/hash.h"
-#include "tree/file_join.h"
+#include "tree/fileid_merge_join.h"
 
 #include <stdlib.h>
 

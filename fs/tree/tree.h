@@ -11,7 +11,7 @@
 #ifndef TOYSTORE_FS_TREE_TREE_H
 #define TOYSTORE_FS_TREE_TREE_H
 
-#include "tree/scratch_rows.h"
+#include "tree/scratch_file_table.h"
 #include "vfs/vfs.h"
 
 enum { TREE_TOP = 0 };

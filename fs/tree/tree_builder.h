@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_FS_TREE_TREE_BUILDER_H
 #define TOYSTORE_FS_TREE_TREE_BUILDER_H
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "tree/tree.h"
 
 struct tree_builder {

@@ -10,8 +10,8 @@
 #ifndef TOYSTORE_FS_TREE_WALKER_H
 #define TOYSTORE_FS_TREE_WALKER_H
 
-#include "base/scratch.h"
-#include "vfs/reply.h"
+#include "base/scratch_file.h"
+#include "vfs/result_copy.h"
 
 struct walker;
 

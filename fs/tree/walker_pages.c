@@ -4,7 +4,7 @@
  * directories of its last page keep their nodes; the others are looked up again. */
 #include "tree/walker_priv.h"
 
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

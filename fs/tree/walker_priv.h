@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_TREE_WALKER_PRIV_H
 #define TOYSTORE_FS_TREE_WALKER_PRIV_H
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "tree/walker.h"
 
 enum visit_state {

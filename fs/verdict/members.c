@@ -2,7 +2,7 @@
  * about members that run an older release. */
 #include "verdict/verdict_priv.h"
 
-#include "wire/blockers.h"
+#include "wire/upgrade_blockers.h"
 
 #include <stdlib.h>
 

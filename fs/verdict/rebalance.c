@@ -1,7 +1,7 @@
 /* rebalance: the verdict's field "rebalance", with the progress of a rebalance or recovery. It
- * passes the nodes' reports to estimate.c, and withholds the expected end if a node's part is
- * unknown, or the work is stuck. */
-#include "verdict/estimate.h"
+ * passes the nodes' reports to rebalance_estimate.c, and withholds the expected end if a node's
+ * part is unknown, or the work is stuck. */
+#include "verdict/rebalance_estimate.h"
 #include "verdict/verdict_priv.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "verdict/upgrade.h"
 
 #include "verdict/verdict_priv.h"
-#include "wire/blockers.h"
+#include "wire/upgrade_blockers.h"
 #include "wire/messages.h"
 
 static bool holds_upgrade(const struct judged_member *member)

@@ -7,7 +7,7 @@
 #define TOYSTORE_FS_VERDICT_VERDICT_H
 
 #include "fs/core/store/report_decode.h"
-#include "verdict/records.h"
+#include "verdict/stored_health_records.h"
 #include "verdict/verdict.def"
 
 VERDICT_STRUCTS(REPORT_DECLARE)
@@ -92,7 +92,7 @@ bool verdict_ring_lacks_majority(const struct member_info_list *members);
 /* Returns true if the node is fetching chunks, and is not just waiting for a dead node or space. */
 bool verdict_node_fetches_chunks(const struct status_report *status);
 /* Return " (it waits for KEY ...)" if one key delays the node's fetching of chunks, or its handing
- * over of keys, and otherwise "". The results are temporary strings (quote.h). */
+ * over of keys, and otherwise "". The results are temporary strings (name_quoting.h). */
 enum { VERDICT_WAIT_SIZE = 1100 }; /* size limit of the "it waits for KEY" texts */
 const char *verdict_fetch_wait(const struct status_report *status);
 const char *verdict_give_wait(const struct status_report *status);

@@ -2,8 +2,8 @@
 #ifndef TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
 #define TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
 
-#include "base/quote.h"
-#include "rules/warning_line.h"
+#include "base/name_quoting.h"
+#include "rules/health_warning_text.h"
 #include "verdict/verdict.h"
 
 enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40, STALL_TEXT_SIZE = 700 };
@@ -108,7 +108,7 @@ bool member_has_place(const struct judged_member *member, const char *place);
 bool member_joined_after(const struct judgement *judgement, const struct judged_member *member,
                          uint64_t layout);
 /* Returns how a suggested command names the member: by its name, or by its id if the name also fits
- * another member. The result is a temporary string (quote.h). */
+ * another member. The result is a temporary string (name_quoting.h). */
 const char *member_word(const struct judgement *judgement, const struct judged_member *member);
 /* Returns true if the member is in a ring layout that is still in use, and `word` is its name or
  * id. */
@@ -128,7 +128,7 @@ void judge_members(struct judgement *judgement);
 /* Fills in report.members, the health of each member. */
 void describe_members(struct judgement *judgement);
 
-/* ---- absent.c and refusals.c, the first steps of judge_members() ---- */
+/* ---- absent_nodes.c and refused_handshakes.c, the first steps of judge_members() ---- */
 
 void judge_absent_nodes(struct judgement *judgement);
 /* Returns since when a storage node is down, or NULL if it is not, or that is unknown. */
@@ -140,7 +140,7 @@ void judge_admissions(struct judgement *judgement);
  * (Hello). */
 bool member_refuses(const struct judgement *judgement, const struct judged_member *member);
 
-/* ---- remedies.c ---- */
+/* ---- remedy_safety_checks.c ---- */
 
 /* Returns true if any member reports a health warning of this kind. */
 bool any_member_reports(const struct judgement *judgement, const char *what);
@@ -163,7 +163,7 @@ void judge_former_nodes(struct judgement *judgement);
 void remedy_make_safe(const struct judgement *judgement, const struct judged_member *subject,
                       const char *what, struct warning_line *line);
 
-/* ---- routine.c ---- */
+/* ---- routine_background_work.c ---- */
 
 /* Returns for how many seconds a rebalance or a fetch of chunks has made no progress, or 0 if it is
  * not stuck. */
@@ -200,7 +200,7 @@ void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE]);
 /* Warns while new data has one copy, and about witnesses that should not be on standby. */
 void judge_witnesses(struct judgement *judgement);
 
-/* ---- tolerance.c ---- */
+/* ---- fault_tolerance.c ---- */
 
 /* The quorum sizes of a replicated partition in a ring layout without witnesses. */
 struct layout_quorums {
@@ -252,7 +252,7 @@ bool node_moves_data(const struct status_report *status);
 /* Returns on how many of its partitions in the newest layout the node has not caught up. */
 uint64_t node_partitions_awaited(const struct status_report *status);
 /* If a rebalance or fetch is stuck (routine_stuck_s()), writes a sentence with the measured cause
- * to `ret`, and returns true (stall.c). */
+ * to `ret`, and returns true (stalled_rebalance.c). */
 bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE]);
 /* Fills in report.rebalance with the progress of a running rebalance, if any. */
 void judge_rebalance(struct judgement *judgement);

@@ -6,10 +6,10 @@
 #include "vfs/bucket_settings.h"
 
 #include "fs/core/chunks/firm.h"
-#include "fs/core/store/bucket_mark.h"
-#include "fs/core/store/displaced_buckets.h"
+#include "fs/core/store/s3_bucket_xattr.h"
+#include "fs/core/store/renamed_locked_buckets.h"
 #include "fs/core/store/internal_record.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/key.h"
 #include "vfs/trusted_clock.h"
 #include "vfs/vfs_priv.h"

@@ -2,7 +2,7 @@
  * and lifecycle rules. They are the internal record .toystore/buckets/FILEID, which changes only by
  * compare-and-swap.
  *
- * A directory gets a hidden mark (core/store/bucket_mark.h) before it gets a record, and never
+ * A directory gets a hidden mark (core/store/s3_bucket_xattr.h) before it gets a record, and never
  * loses it. Every request reads its bucket's directory anyway, so a bucket without the mark costs
  * no further read, and yet a request sees every change that was acknowledged before it began.
  *
@@ -32,13 +32,14 @@ typedef int bucket_settings_edit_fn(void *arg, struct bucket_settings *settings)
 void bucket_settings_read(struct vfs_node *bucket, bucket_settings_done_fn *done, void *arg);
 /* Changes the settings durably, and passes the new ones to `done`. Starts the trusted clock before
  * it stores object lock or lifecycle rules. With object lock, it also confirms the bucket's name
- * (core/store/displaced_buckets.h). Errors: that of `edit`; -EPERM from bucket_settings_check();
- * -EOPNOTSUPP while a member is older than protocol version 7. */
+ * (core/store/renamed_locked_buckets.h). Errors: that of `edit`; -EPERM from
+ * bucket_settings_check(); -EOPNOTSUPP while a member is older than protocol version 7. */
 void bucket_settings_change(struct vfs_node *bucket, bucket_settings_edit_fn *edit,
                             bucket_settings_done_fn *done, void *arg);
 
 /* Like vfs_remove(), for a caller that deletes a bucket on purpose, or follows such a deletion. Any
- * other removal of a bucket with object lock raises a warning (core/store/displaced_buckets.h). */
+ * other removal of a bucket with object lock raises a warning
+ * (core/store/renamed_locked_buckets.h). */
 void vfs_remove_bucket(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
                        vfs_done_fn *done, void *arg);
 

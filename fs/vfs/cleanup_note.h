@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_VFS_CLEANUP_NOTE_H
 #define TOYSTORE_FS_VFS_CLEANUP_NOTE_H
 
-#include "fs/core/chunks/piece_list.h"
+#include "fs/core/chunks/chunk_id_list.h"
 #include "wire/cursor.h"
 
 struct cleanup_note {

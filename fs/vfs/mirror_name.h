@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_FS_TRANSFER_MIRROR_NAME_H
 #define TOYSTORE_FS_TRANSFER_MIRROR_NAME_H
 
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 
 enum { MIRROR_LABEL_SIZE_MAX = 16, MIRROR_EPOCH_MAX = 0xfff, MIRROR_TITLE_SIZE = 40 };
 

@@ -11,7 +11,7 @@
 #define TOYSTORE_FS_VFS_TRUSTED_CLOCK_H
 
 #include "base/buf.h"
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 #define KEY_TRUSTED_CLOCK ".toystore/config/clock"
 

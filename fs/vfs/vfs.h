@@ -15,7 +15,7 @@
 
 #include "base/base.h"
 #include "base/blob.h"
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 #include <sys/stat.h>
 

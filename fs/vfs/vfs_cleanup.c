@@ -3,7 +3,7 @@
 
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/chunks/record_pieces.h"
+#include "fs/core/chunks/record_chunk_refs.h"
 #include "vfs/vfs_priv.h"
 
 /* The cleanup note of a file larger than this holds its file record instead of a list of chunks. */

@@ -4,7 +4,7 @@
 
 #include "base/byte_order.h"
 #include "fs/core/chunks/file_record.h"
-#include "fs/core/store/encode.h"
+#include "fs/core/store/op_id_encoding.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/content_version.h"
 #include "vfs/vfs_priv.h"

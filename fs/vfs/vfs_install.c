@@ -5,7 +5,7 @@
  * race with another client starts again at WALK.
  *
  * Two invariants hold. An entry refers only to durable data, so a power cut leaves the old file or
- * the new one. And success is reported only if the directory was confirmed (vfs_directories.c)
+ * the new one. And success is reported only if the directory was confirmed (vfs_implicit_dirs.c)
  * while it had an entry with this name. */
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"

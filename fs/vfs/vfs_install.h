@@ -49,8 +49,8 @@ struct vfs_placement {
      * VFS_SET_EXACTLY. */
     struct vfs_attributes attributes;
     enum vfs_charge charge;
-    /* Number shared by two copies of an S3 version, so that usage counts them once (rules/annex.h);
-     * 0 for none. */
+    /* Number shared by two copies of an S3 version, so that usage counts them once
+     * (rules/hidden_bucket_dirs.h); 0 for none. */
     uint64_t twin;
 };
 

@@ -19,7 +19,7 @@ static inline struct vfs_install_call *vfs_install_call_of(struct vfs_call *call
     return container_of(call, struct vfs_install_call, call);
 }
 
-/* ---- vfs_directories.c ---- */
+/* ---- vfs_implicit_dirs.c ---- */
 /* Counts a lost race, and runs `resume` from a timer, after a pause if the call keeps losing.
  * Returns false instead if the call has lost too many. */
 bool vfs_pause_after_race(struct vfs_install_call *install, void (*resume)(void *arg), void *arg);
@@ -44,7 +44,8 @@ void vfs_confirmed_changed(struct vfs_install_call *install, struct vfs_node *di
 void vfs_leave_dead(struct vfs_install_call *install, struct vfs_node *dir, struct vfs_node *dead,
                     vfs_report_fn *done);
 
-/* ---- vfs_placement.c: `target` has the name now; its kind is TOMBSTONE if nothing has ---- */
+/* ---- vfs_install_attributes.c: `target` has the name now; its kind is TOMBSTONE if nothing has
+ * ---- */
 /* Like vfs_call_init(). The `release` of `kind` must call vfs_install_call_release(). */
 void vfs_install_call_init(struct vfs_install_call *install, const struct vfs_call_kind *kind,
                            struct vfs *vfs, struct vfs_path path,
@@ -58,7 +59,7 @@ int vfs_take_attributes(const struct vfs_install_call *install, struct vfs_file 
 uint64_t vfs_stored_by(const struct seen *seen);
 int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uint64_t size);
 
-/* ---- vfs_expendable.c ---- */
+/* ---- vfs_empty_dir_pruning.c ---- */
 
 #define VFS_MARK_PLAIN "1" /* the value of a new implicit directory's mark */
 

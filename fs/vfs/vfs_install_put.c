@@ -3,10 +3,10 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/store/leftovers.h"
+#include "fs/core/store/pending_cleanups.h"
 #include "vfs/vfs_install_states.h"
 
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 
 /* Returns true if the file being installed already has other names, as an edited file does. A
  * staged file's record lists just the name that it was last published with. */

@@ -2,7 +2,7 @@
  *
  * The lookups carry the caller id of the open directory. The file layer then answers them from the
  * listing where the entry is the whole truth, and reads the file record or the directory's own
- * record otherwise (listing/plus.c). */
+ * record otherwise (listing/readdir_plus.c). */
 #include "fs/core/listing/readdir.h"
 #include "rules/content_version.h"
 #include "vfs/vfs_priv.h"

@@ -214,7 +214,7 @@ void vfs_describe(struct vfs_call *call, struct vfs_node *node);
  * entry of the directory is created or removed. */
 void vfs_directory_changes(struct vfs_node *dir);
 
-/* ---- vfs_store.c ---- */
+/* ---- vfs_backend_wrapper.c ---- */
 struct store_face vfs_store_face(struct vfs *vfs);
 
 /* ---- vfs_walk.c ---- */
@@ -249,7 +249,7 @@ static inline bool vfs_is_unnamed(const struct vfs_file *file)
 void vfs_file_reaches(struct vfs_file *file, uint64_t size);
 void vfs_file_free(struct vfs_file *file);
 
-/* ---- vfs_edit.c ---- */
+/* ---- vfs_staged_file.c ---- */
 /* Marks `file` as open for writing, and holds its changes back until they are published
  * explicitly. */
 void vfs_hold_back(struct vfs_file *file);
@@ -263,9 +263,9 @@ struct slice vfs_xattrs_of(const struct seen *seen);
 /* Logs the origin that vfs_set_origin() has given. It must follow every change of the contents. */
 void vfs_store_origin(struct vfs_file *file);
 
-/* ---- vfs_snapshots.c ---- */
+/* ---- vfs_snapshot_exclusion.c ---- */
 /* Excludes a staged file from automatic snapshots if new files in `dir` are excluded
- * (inodes/transient.h). `dir` may be NULL. */
+ * (inodes/snapshot_exclusion.h). `dir` may be NULL. */
 void vfs_inherit_snapshots(struct vfs_file *file, const struct vfs_node *dir);
 /* Returns true if `file` may be installed in `dir` only after vfs_flag_transient_files(). */
 bool vfs_needs_transient_flag(const struct vfs_file *file, const struct vfs_node *dir);
@@ -313,7 +313,7 @@ struct vfs_attributes vfs_attributes_default(struct vfs_call *call, const struct
 void vfs_attributes_apply(struct vfs_call *call, struct vfs_node *node, struct vfs_file *file,
                           const struct vfs_attributes *attributes, vfs_report_fn *done);
 
-/* ---- vfs_place.c ---- */
+/* ---- vfs_create_entry.c ---- */
 struct vfs_place_call;
 /* Creates a new entry of call.dir exclusively, and answers `done` with `place` as its argument. */
 typedef void vfs_entry_fn(struct vfs_place_call *place, const char *name, fs_done_fn *done);

@@ -1,6 +1,6 @@
 /* vfs_put(): create, write and commit in one call, repeated if another client removes the file in
  * between. */
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "vfs/vfs_priv.h"
 
 struct put_call {

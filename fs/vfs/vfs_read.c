@@ -1,6 +1,6 @@
 /* Open files, and reading from them. Unlike a descriptor on a mount, which moves on to a newer
  * version when its own is gone, a reader here gets one version or an error. */
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdlib.h>

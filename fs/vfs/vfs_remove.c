@@ -1,6 +1,6 @@
 /* vfs_remove(), and the unconditional put that replaces or deletes a corrupt record. */
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/store/bucket_mark.h"
+#include "fs/core/store/s3_bucket_xattr.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_priv.h"
 

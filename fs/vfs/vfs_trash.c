@@ -1,12 +1,12 @@
 /* Moves trees into the trash, and changes their entries; see vfs_trash.h. */
 #include "vfs/vfs_trash.h"
 
-#include "fs/core/entries/bucket_guard.h"
-#include "fs/core/entries/dir_seal.h"
-#include "fs/core/entries/stale_name.h"
+#include "fs/core/entries/bucket_removal_check.h"
+#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/stale_dir_name.h"
 #include "fs/core/entries/trash.h"
 #include "vfs/vfs_install_priv.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_rename_and_update.h"
 
 void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg)
 {

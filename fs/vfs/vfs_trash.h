@@ -9,7 +9,7 @@ void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
 /* Like vfs_find_trash(), but creates it if necessary. It is then durable. */
 void vfs_make_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
 /* Like vfs_stat(), but fails with -EPERM if `path` is an S3 bucket that has object versions, and
- * with -ENOENT if it leads through a stale name (core/entries/stale_name.h). */
+ * with -ENOENT if it leads through a stale name (core/entries/stale_dir_name.h). */
 void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 /* Moves an entry into the trash as `name`, which must be unused. For a directory, that is atomic
  * and durable. Errors: -EBUSY for the root; -EPERM for a bucket with versions; -ECANCELED as for

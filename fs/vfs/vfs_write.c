@@ -4,7 +4,7 @@
  * until the commit. Everything else writes an unnamed file (O_TMPFILE) that the commit links into
  * place. Either way one publication shows all of the file, whatever its size, and a file that is
  * closed without a commit leaves only chunks that the file layer deletes. */
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/quotas/quotas.h"
 #include "vfs/vfs_priv.h"

@@ -1,6 +1,6 @@
 #include "base/arena.h"
-#include "base/block_cache.h"
-#include "base/bulk.h"
+#include "base/malloc_cache.h"
+#include "base/bulk_buffer.h"
 #include "base/pool.h"
 
 #include <stdalign.h>

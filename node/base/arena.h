@@ -14,7 +14,7 @@ struct arena {
 
 void *arena_alloc(struct arena *arena, size_t size); /* zeroed, aligned for anything */
 struct slice arena_copy(struct arena *arena, struct slice bytes);
-/* Like arena_copy(), but refers to a large value where it is, if it can (bulk.h). */
+/* Like arena_copy(), but refers to a large value where it is, if it can (bulk_buffer.h). */
 struct slice arena_share(struct arena *arena, struct slice bytes);
 char *arena_string(struct arena *arena, struct slice text); /* a copy with a closing NUL */
 /* Like asprintf() and vasprintf(), but the arena owns the result. */

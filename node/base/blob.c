@@ -1,6 +1,6 @@
 #include "base/blob.h"
-#include "base/block_cache.h"
-#include "base/bulk.h"
+#include "base/malloc_cache.h"
+#include "base/bulk_buffer.h"
 
 struct blob *blob_new(size_t size)
 {

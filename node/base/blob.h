@@ -8,7 +8,8 @@ struct blob {
     size_t refs;
     size_t size;
     uint8_t *data;
-    struct bulk *bulk; /* the buffer that contains `data` (bulk.h); NULL: `data` follows the blob */
+    struct bulk
+        *bulk; /* the buffer that contains `data` (bulk_buffer.h); NULL: `data` follows the blob */
 };
 
 struct blob *blob_new(size_t size); /* one reference, bytes not set */

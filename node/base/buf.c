@@ -1,5 +1,5 @@
 #include "base/buf.h"
-#include "base/block_cache.h"
+#include "base/malloc_cache.h"
 
 void buf_reserve(struct buf *buf, size_t more)
 {

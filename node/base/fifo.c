@@ -1,7 +1,7 @@
 /* fifo: see fifo.h. */
 #include "base/fifo.h"
 
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 
 #include <stdlib.h>
 

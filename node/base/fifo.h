@@ -1,7 +1,7 @@
 /* fifo: a first-in, first-out queue of items of one size, in a ring buffer.
  *
- * Its memory follows the number of queued items (capacity.h), however many have passed through it.
- * A zeroed fifo is empty. A pointer to an item is valid until the next push or pop. */
+ * Its memory follows the number of queued items (container_shrinking.h), however many have passed
+ * through it. A zeroed fifo is empty. A pointer to an item is valid until the next push or pop. */
 #ifndef TOYSTORE_BASE_FIFO_H
 #define TOYSTORE_BASE_FIFO_H
 

@@ -1,6 +1,6 @@
 #include "base/heap.h"
 
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* json: see json.h. */
 #include "base/json.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "base/utf8.h"
 
 #include <stdarg.h>

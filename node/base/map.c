@@ -1,6 +1,6 @@
 #include "base/map.h"
 
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 #include "base/hash.h"
 #include "base/slab.h"
 

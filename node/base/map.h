@@ -1,7 +1,7 @@
 /* map: a hash table from bytes to a pointer; keys are copied.
  *
- * The table shrinks (capacity.h) when a key is added or the last one is removed. Other removals
- * move no entry. */
+ * The table shrinks (container_shrinking.h) when a key is added or the last one is removed. Other
+ * removals move no entry. */
 #ifndef TOYSTORE_MAP_H
 #define TOYSTORE_MAP_H
 

@@ -2,8 +2,8 @@
  * cannot reach a reused slot. Objects do not move, and keep their slots.
  *
  * After a burst, new objects take the lowest slots, and the free slots above the highest object are
- * given up (capacity.h). Only their generations remain, 4 bytes each, so that stale handles stay
- * stale. */
+ * given up (container_shrinking.h). Only their generations remain, 4 bytes each, so that stale
+ * handles stay stale. */
 #ifndef TOYSTORE_POOL_H
 #define TOYSTORE_POOL_H
 

@@ -1,12 +1,12 @@
-/* scratch_map: a hash table of byte strings in a scratch space (scratch.h), so that it takes a
+/* scratch_map: a hash table of byte strings in a scratch space (scratch_file.h), so that it takes a
  * fixed amount of memory. Beyond the cache, each access costs a read of the file: to look up every
- * record of a large set, sort both sides instead (sorter.h).
+ * record of a large set, sort both sides instead (external_sorter.h).
  *
  * After an error of the space, the map seems empty. Check that error before using a result. */
 #ifndef TOYSTORE_SCRATCH_MAP_H
 #define TOYSTORE_SCRATCH_MAP_H
 
-#include "base/scratch.h"
+#include "base/scratch_file.h"
 
 /* A hash table that spills to a temporary file. Zero it, and then set `scratch`. */
 struct scratch_map {

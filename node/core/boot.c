@@ -15,33 +15,33 @@
 #include "core/admin_log/admin_log.h"
 #include "core/losses/losses.h"
 #include "core/version/negotiate.h"
-#include "core/members/forks.h"
+#include "core/members/fork_detection.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
-#include "core/members/progress.h"
+#include "core/members/rollback_detection.h"
 #include "core/members/quorum_setting.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move.h"
 #include "core/quota/counter.h"
 #include "core/replica/listing_index.h"
-#include "core/repair/convert.h"
+#include "core/repair/chunk_format_conversion.h"
 #include "core/repair/entropy.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
-#include "core/replica/audited.h"
-#include "core/replica/journal.h"
-#include "core/replica/retained.h"
-#include "core/replica/unsettled.h"
+#include "core/replica/snapshot_audit_progress.h"
+#include "core/replica/recent_writes_journal.h"
+#include "core/replica/retained_data.h"
+#include "core/replica/unsettled_keys.h"
 #include "core/replica/tree.h"
 #include "core/report/health.h"
 #include "core/report/lost_data.h"
 #include "core/merge/merge_tasks.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
-#include "core/summary.h"
+#include "core/shutdown_summary.h"
 #include "core/swim/known_clients.h"
 #include "core/swim/swim.h"
-#include "core/view/lineage.h"
+#include "core/view/history_divergence.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -171,7 +171,7 @@ static void on_greeted(struct core *core, uint64_t handle, uint64_t index,
 {
     (void)handle;
     (void)index;
-    (void)answer; /* core/members/progress.h has seen it */
+    (void)answer; /* core/members/rollback_detection.h has seen it */
     if (--core->boot->greetings == 0 && !core->stopping && !core->stopped)
         start_modules(core);
 }

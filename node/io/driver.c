@@ -5,7 +5,7 @@
  * A turn: everything that arrived since the last one has gone through core_step; now the actions
  * are carried out, the commits among them in one store write, whose results are events again,
  * until nothing is left; then each connection's frames leave in one write, and the loop waits. */
-#include "base/block_cache.h"
+#include "base/malloc_cache.h"
 #include "base/clock.h"
 #include "core/admin_log/admin_log.h"
 #include "core/retire/retire.h"

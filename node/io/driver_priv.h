@@ -9,16 +9,16 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "io/disks/sharing.h"
-#include "io/disks/bodies.h"
+#include "io/disks/shared_chunk_bodies.h"
+#include "io/disks/body_store_backend.h"
 #include "io/disks/write_health.h"
 #include "io/driver.h"
 #include "io/offload.h"
 #include "io/recovery/reindex.h"
-#include "io/recovery/start_file.h"
-#include "io/store/readers.h"
-#include "io/scratch_jobs.h"
-#include "secret/guard.h"
+#include "io/recovery/startup_state_file.h"
+#include "io/store/reader_threads.h"
+#include "io/scratch_file_jobs.h"
+#include "secret/credentials.h"
 
 /* The named maximum of every queue here. */
 enum {
@@ -106,7 +106,7 @@ struct ledger_bodies {
     unsigned old_protocol_ticks;
 };
 
-/* The health of the data directory; see ledger_device.c. */
+/* The health of the data directory; see data_disk_health.c. */
 struct ledger_device {
     struct write_health writes;
     bool tries;       /* the running sync also makes a trial write */
@@ -120,7 +120,7 @@ struct ledger {
     const char *data;             /* NULL: no check for room */
     struct workers *workers;      /* for reads and writes that must not delay syncs */
     struct readers *readers;      /* NULL: the store is read on the loop */
-    struct list due_reads, waiting_reads; /* see ledger_read.c */
+    struct list due_reads, waiting_reads; /* see async_store_reads.c */
     struct list groups;           /* not in the store yet, oldest first */
     struct ledger_group *spare;
     size_t sharing_groups; /* with `may_share` */

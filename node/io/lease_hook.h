@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_IO_LEASE_HOOK_H
 #define TOYSTORE_IO_LEASE_HOOK_H
 
-#include "core/lease/lease_report.h"
+#include "core/lease/external_cache_leases.h"
 
 struct driver;
 

@@ -7,7 +7,7 @@
 #include "io/driver_priv.h"
 #include "io/lease_hook.h"
 #include "io/open_files_hook.h"
-#include "core/retire/in_use.h"
+#include "core/retire/open_file_query.h"
 
 #include "core/coord/coord_own.h"
 

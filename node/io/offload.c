@@ -1,8 +1,8 @@
 /* offload: see offload.h. */
 #include "io/offload.h"
 
-#include "base/bulk.h"
-#include "core/state/work.h"
+#include "base/bulk_buffer.h"
+#include "core/state/offloaded_work.h"
 #include "io/driver_priv.h"
 
 #include <stdlib.h>

@@ -1,11 +1,11 @@
-/* temporary_file: the file of a scratch space (base/scratch.h), with blocking I/O.
+/* temporary_file: the file of a scratch space (base/scratch_file.h), with blocking I/O.
  *
  * The first write creates the file. It has no name, so the kernel frees its space when the process
  * ends in any way. A write fails with -ENOSPC before the file system is full. */
 #ifndef TOYSTORE_IO_TEMPORARY_FILE_H
 #define TOYSTORE_IO_TEMPORARY_FILE_H
 
-#include "base/scratch.h"
+#include "base/scratch_file.h"
 
 #include <stdatomic.h>
 

@@ -1,7 +1,7 @@
 /* See mistyped.h. The first rule that matches gives the warning. */
 #include "options/mistyped.h"
 
-#include "base/text.h"
+#include "base/text_file.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

@@ -1,7 +1,7 @@
 #include "options/options.h"
 
-#include "base/quote.h"
-#include "base/text.h"
+#include "base/name_quoting.h"
+#include "base/text_file.h"
 #include "options/mistyped.h"
 
 #include <arpa/inet.h>
@@ -233,7 +233,7 @@ static const struct more_line {
 } more_lines[] = {
 #define MORE(field, name, type, high, argument, help)                                              \
     {name, argument, help, MORE_##type, high, offsetof(struct options_more, field)},
-#include "options/options_more.def"
+#include "options/program_options.def"
 #undef MORE
 };
 

@@ -2,7 +2,7 @@
  * option is checked as what the argument in its table line names, so a new one needs no code. */
 #include "options/options.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "options/mistyped.h"
 
 #include <stdlib.h>
@@ -104,7 +104,7 @@ void options_warn(const struct toystore_config *config, const struct options_mor
 #include <toystore/options.def>
 #undef OPTION
 #define MORE(field, name, type, high, argument, help) CHECK_##type(name, argument, more->field);
-#include "options/options_more.def"
+#include "options/program_options.def"
 #undef MORE
     free(warner.directory);
 }

@@ -1,9 +1,9 @@
 /* Decodes, splits and compares the records of immutable keys; see chunk.h. */
 #include "rules/chunk.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/byte_order.h"
-#include "rules/frames.h"
+#include "rules/compression_frames.h"
 #include "rules/shards.h"
 #include "wire/head.h"
 #include "wire/messages.h"

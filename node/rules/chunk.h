@@ -41,7 +41,7 @@ bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint
 bool chunk_unframe(struct arena *arena, struct record *record);
 
 /* Computes the checksums of the large values in a received message, so that decoding it later reads
- * none of their bytes (base/bulk.h). It validates nothing, and accepts any bytes. */
+ * none of their bytes (base/bulk_buffer.h). It validates nothing, and accepts any bytes. */
 void chunk_checksum_ahead(struct slice message);
 
 /* Returns the chunk record `bytes` with its deletion time set to `deleted_us`, or cleared if that

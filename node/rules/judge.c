@@ -2,7 +2,7 @@
 #include "rules/judge.h"
 #include "rules/content_version.h"
 #include "rules/put_flags.h"
-#include "rules/shown_sibling.h"
+#include "rules/sloppy_put_in_snapshot.h"
 
 #include <sys/stat.h>
 

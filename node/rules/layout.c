@@ -10,7 +10,7 @@
 #include "base/byte_order.h"
 #include "base/hash.h"
 #include "rules/rank.h"
-#include "rules/roles.h"
+#include "rules/witness_roles.h"
 #include "wire/cursor.h"
 #include "wire/pack.h"
 

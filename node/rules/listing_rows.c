@@ -1,7 +1,7 @@
 /* Encodes and updates the rows of the directory listing index; see listing_rows.h. */
 #include "rules/listing_rows.h"
 
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/key.h"
 
 #include <sys/stat.h>

@@ -4,7 +4,7 @@
 #include "rules/loss_list.h"
 
 #include "base/hash.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "wire/cursor.h"
 #include "wire/pack.h"
 

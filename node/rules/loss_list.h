@@ -8,7 +8,7 @@
 #define TOYSTORE_RULES_LOSS_LIST_H
 
 #include "base/buf.h"
-#include "rules/warning_line.h"
+#include "rules/health_warning_text.h"
 
 #define KEY_LOSSES ".toystore/config/losses"
 

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_RULES_OLD_VERSIONS_H
 #define TOYSTORE_RULES_OLD_VERSIONS_H
 
-#include "rules/retention.h"
+#include "rules/snapshot_retention.h"
 #include "rules/version.h"
 
 enum {

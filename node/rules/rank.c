@@ -9,7 +9,7 @@
 
 #include "base/byte_order.h"
 #include "base/hash.h"
-#include "rules/roles.h"
+#include "rules/witness_roles.h"
 
 enum rank_group { GROUP_DATA, GROUP_WITNESS, GROUP_STANDBY };
 

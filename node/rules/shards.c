@@ -1,7 +1,7 @@
 /* Reed-Solomon encoding and decoding of chunks; see shards.h. */
 #include "rules/shards.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/byte_order.h"
 #include "rules/chunk.h"
 

@@ -1,7 +1,7 @@
 /* Formats the names of conflicting versions; see sibling_name.h. */
 #include "rules/sibling_name.h"
 
-#include "base/utc.h"
+#include "base/utc_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* secrets: parses the secret file, and derives keys and passwords from it; see secrets.h. */
 #include "secret/secrets.h"
 
-#include "base/text.h"
+#include "base/text_file.h"
 
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>

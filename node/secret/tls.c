@@ -1,6 +1,6 @@
 /* tls: TLS over memory buffers. The caller does all socket I/O. */
 #include "secret/certificate.h"
-#include "secret/guard_priv.h"
+#include "secret/credentials_priv.h"
 
 #include <openssl/err.h>
 #include <stdlib.h>

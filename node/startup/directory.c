@@ -11,8 +11,8 @@
 #include "startup/directory.h"
 
 #include "base/base.h"
-#include "base/quote.h"
-#include "startup/hold_file.h"
+#include "base/name_quoting.h"
+#include "startup/upgrade_hold_file.h"
 #include "io/recovery/quarantine.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/salvage.h"

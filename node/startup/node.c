@@ -5,7 +5,7 @@
 #include "startup/node.h"
 
 #include "base/hash.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "startup/directory.h"
 #include "startup/host.h"
 #include "io/store/rocks.h"

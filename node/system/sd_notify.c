@@ -1,7 +1,7 @@
 /* sd_notify: sends each notification to the service manager as one datagram. */
 #include "system/sd_notify.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 
 #include <errno.h>
 #include <stddef.h>

@@ -40,7 +40,7 @@ struct file_pieces {
     uint32_t usage_page_count; /* the last of `page_count`; 0: it has no usage tree */
     unsigned notes;
     uint64_t compaction_offset; /* where the next search for sparse chunks begins */
-    bool buckets;               /* some names are buckets (wire/file_names.h) */
+    bool buckets;               /* some names are buckets (wire/hard_link_list.h) */
     uint32_t sure_count;        /* so many of the first names are not in doubt */
     struct slice names, extents, pages, patches; /* rows; patches: without the tail */
     uint64_t stored;     /* bytes that all extents show, as the tail has it; 0: it does not say */

@@ -22,7 +22,7 @@ enum {
 /* The version that allows it: PROTOCOL_LINKS and so on. */
 enum protocol_allows {
 #define ALLOWS(constant, version, what) PROTOCOL_##constant = version,
-#include "wire/allows.def"
+#include "wire/features_by_version.def"
 #undef ALLOWS
 };
 

@@ -9,7 +9,7 @@
  * `how` is raised by PAST_SIBLING. */
 #include "wire/record.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "wire/messages.h"
 #include "wire/pack.h"
 #include "wire/values.h"

@@ -35,7 +35,7 @@ struct era {
     uint32_t layout, epoch;
 };
 
-/* How far a data directory has come (core/members/progress.h). All zero: unknown. */
+/* How far a data directory has come (core/members/rollback_detection.h). All zero: unknown. */
 struct node_progress {
     uint64_t start;  /* the nonce of a start */
     uint64_t syncs;  /* survives a power cut */
@@ -124,7 +124,8 @@ struct reg {
     const struct past *past; /* oldest first */
     size_t past_count;
     bool has_final_stamp; /* it was accepted again after it was known to be chosen */
-    const struct past *sibling; /* snapshots show it in place of `version`: rules/shown_sibling.h */
+    const struct past
+        *sibling; /* snapshots show it in place of `version`: rules/sloppy_put_in_snapshot.h */
 };
 
 struct sloppy {
@@ -149,7 +150,8 @@ struct chunk_fields {
     uint64_t body_size;   /* not 0: the record is a head, and the value is a body of this size */
     uint64_t deleted_us;  /* not 0: deleted at this stamp, and kept only for snapshots */
     struct hash128 plain; /* for Merkle trees: the hash of the plain record, if there was one */
-    struct slice frames;  /* not empty: the value is framed, and this is its table (frames.h) */
+    struct slice
+        frames; /* not empty: the value is framed, and this is its table (compression_frames.h) */
     uint32_t stripe;      /* not 0: a body is a shard, and this many give the value (shards.h) */
     struct slice origin;  /* not empty: the key of the chunk whose body this one shares */
 };

@@ -9,7 +9,7 @@
  * SIGTERM ends it before its COUNT: it waits for the answers that are due and prints what it has
  * measured. Exit status 1 when any answer was not OK. */
 #include "base/buf.h"
-#include "secret/guard.h"
+#include "secret/credentials.h"
 #include "wire/frame.h"
 #include "wire/pack.h"
 

@@ -10,8 +10,8 @@
 #include "scale_keys.h"
 
 #include "fs/core/chunks/file_record.h"
-#include "fs/core/store/bucket_mark.h"
-#include "rules/annex.h"
+#include "fs/core/store/s3_bucket_xattr.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "vfs/versions/list.h"
 
 #include <stdio.h>

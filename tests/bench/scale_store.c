@@ -8,11 +8,11 @@
 #include "scale_keys.h"
 
 #include "core/replica/grave.h"
-#include "core/replica/retained_priv.h"
+#include "core/replica/retained_data_priv.h"
 #include "core/replica/tree.h"
-#include "core/summary.h"
+#include "core/shutdown_summary.h"
 #include "io/store/store_rocksdb.h"
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 #include "rules/key.h"
 #include "rules/listing_rows.h"
 

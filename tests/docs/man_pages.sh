@@ -18,7 +18,7 @@ done
 
 options=$(sed -n 's/^OPTION([a-z0-9_]*, "\([a-z0-9-]*\)",.*/\1/p' include/toystore/options.def)
 [ -n "$options" ] || fail "options.def: no options found"
-options+=$'\n'$(sed -n 's/^MORE([a-z0-9_]*, "\([a-z0-9-]*\)",.*/\1/p' node/options/options_more.def)
+options+=$'\n'$(sed -n 's/^MORE([a-z0-9_]*, "\([a-z0-9-]*\)",.*/\1/p' node/options/program_options.def)
 for page in man/toystored.8 man/mount.toystore.8; do
     for option in $options config; do
         grep -qE "^\.It Fl -$option( |$)" "$page" || fail "$page: --$option is missing"

@@ -15,7 +15,7 @@ describe() {
 #define ALLOWS(constant, version, what) @allows version constant
 STRUCTS(MESSAGE)
 METHODS(METHOD)
-#include "wire/allows.def"
+#include "wire/features_by_version.def"
 END
 }
 

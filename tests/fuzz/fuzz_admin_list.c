@@ -2,7 +2,7 @@
  * encoded again. */
 #include "fuzz.h"
 
-#include "rules/admin_list.h"
+#include "rules/admin_change_log.h"
 #include "wire/messages.h"
 
 void fuzz_one(struct slice bytes)

@@ -2,9 +2,9 @@
 #include "fuzz.h"
 
 #include "fs/core/chunks/file_record.h"
-#include "fs/core/identity/identity.h"
+#include "fs/core/identity/inline_file_identity.h"
 
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 static const struct toystore_op file = {.session = {1}, .sequence = 1};
 

@@ -3,7 +3,7 @@
 #include "fuzz.h"
 
 #include "base/hash.h"
-#include "rules/frames.h"
+#include "rules/compression_frames.h"
 
 enum { TABLE_HEAD = 4, TABLE_ENTRY = 6 };
 

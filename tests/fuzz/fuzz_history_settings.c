@@ -2,7 +2,7 @@
  */
 #include "fuzz.h"
 
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 
 #include <stdlib.h>
 

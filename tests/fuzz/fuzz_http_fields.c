@@ -1,8 +1,8 @@
 /* Forms: a line with their type, and the body. The same bytes as a path, too. */
 #include "fuzz.h"
 
-#include "http/escape.h"
-#include "http/fields.h"
+#include "http/percent_encoding.h"
+#include "http/form_fields.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
  * image is saved as it was. */
 #include "fuzz.h"
 
-#include "base/image.h"
-#include "base/sorter.h"
+#include "base/struct_serializer.h"
+#include "base/external_sorter.h"
 
 static void both_image(struct image *image, struct scratch *scratch, struct sorter *sorter)
 {

@@ -1,8 +1,8 @@
 /* A secret file, in any encoding, and datagrams from strangers: taken, or refused with words. */
 #include "fuzz.h"
 
-#include "base/text.h"
-#include "secret/guard.h"
+#include "base/text_file.h"
+#include "secret/credentials.h"
 
 #include <stdlib.h>
 

@@ -3,9 +3,9 @@
 
 #include "core/core.h"
 #include "core/replica/grave.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/tree.h"
-#include "core/summary.h"
+#include "core/shutdown_summary.h"
 #include "core/view/view_priv.h"
 
 enum { PARTITIONS = 2 };

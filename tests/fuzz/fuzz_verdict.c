@@ -3,7 +3,7 @@
 #include "fuzz.h"
 
 #include "../unit/report_json.h"
-#include "verdict/job_failures.h"
+#include "verdict/backup_mirror_failures.h"
 #include "verdict/upgrade.h"
 #include "verdict/verdict.h"
 

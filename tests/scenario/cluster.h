@@ -59,7 +59,8 @@ void cluster_run_ms(unsigned ms);
 void cluster_run_until(const bool *done, unsigned limit_ms);
 uint64_t cluster_now_us(void);
 
-/* Told when a client's request has taken `name` from a file in chunks, as fs/embed/libtoystore.c is. */
+/* Told when a client's request has taken `name` from a file in chunks, as fs/embed/libtoystore.c
+ * is. */
 typedef void cluster_unnamed_fn(unsigned node, const struct toystore_op *file, struct slice name);
 void cluster_on_unnamed(cluster_unnamed_fn *unnamed);
 /* Carries out what a node hands to the file layer, as fs/embed/libtoystore.c does. */

@@ -2,9 +2,9 @@
  * converting. */
 #include "rule.h"
 #include "snapshots/take.h"
-#include "core/repair/convert.h"
-#include "core/repair/filler.h"
-#include "core/replica/retained.h"
+#include "core/repair/chunk_format_conversion.h"
+#include "core/repair/chunk_refetch.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "../sim/body_model.h"

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
-#include "vfs/simple.h"
+#include "vfs/rpc_put_delete.h"
 #include "wire/file_pieces.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "../sim/body_model.h"
 #include "core/view/view.h"
 #include "rule.h"
-#include "rules/frames.h"
+#include "rules/compression_frames.h"
 #include "rules/key.h"
 #include "warning.h"
 

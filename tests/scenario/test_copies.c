@@ -1,7 +1,7 @@
 /* Another number of copies than the cluster was founded with
  * (protocol/rebalancing.md#changing-the-replication-factor). */
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "keys.h"
 
 static const struct layout *newest(unsigned node)

@@ -1,6 +1,6 @@
 /* A call that fails at its deadline logs the members that kept it from succeeding. */
 #include "cluster.h"
-#include "base/log_limit.h"
+#include "base/log_rate_limit.h"
 
 #include <stdio.h>
 

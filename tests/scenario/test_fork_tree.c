@@ -6,11 +6,11 @@
 
 #include "core/check/check.h"
 #include "core/losses/losses.h"
-#include "core/report/displaced.h"
+#include "core/report/merge_discarded_versions.h"
 #include "core/merge/merge_tasks.h"
 #include "rules/key.h"
 #include "rules/sibling_name.h"
-#include "tree/reap.h"
+#include "tree/tree_delete.h"
 #include "vfs/vfs_trash.h"
 #include "wire/file_pieces.h"
 

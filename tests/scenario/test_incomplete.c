@@ -5,8 +5,8 @@
 
 #include "../file_bytes.h"
 #include "../sim/body_model.h"
-#include "core/move/survey.h"
-#include "core/retire/in_use.h"
+#include "core/move/tolerance_survey.h"
+#include "core/retire/open_file_query.h"
 #include "rules/key.h"
 
 enum { NODES = 6, SHARDS_LEFT = 3, CHUNK_SIZE = 256 << 10, LEAVE_MS = 40000 };

@@ -2,7 +2,7 @@
  * timer, and are bounded. */
 #include "cluster.h"
 
-#include "core/state/load.h"
+#include "core/state/load_counters.h"
 
 #include <stdio.h>
 

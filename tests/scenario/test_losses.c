@@ -4,7 +4,7 @@
 
 #include "../file_bytes.h"
 #include "../sim/body_model.h"
-#include "core/check/reported_files.h"
+#include "core/check/reported_lost_files.h"
 #include "core/losses/losses.h"
 #include "rules/key.h"
 

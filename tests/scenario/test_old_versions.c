@@ -4,7 +4,7 @@
 
 #include "cluster.h"
 
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 #include "rules/key.h"
 #include "rules/old_versions.h"
 

@@ -5,8 +5,8 @@
 
 #include "../file_bytes.h"
 #include "core/repair/entropy_priv.h"
-#include "core/retire/commands.h"
-#include "core/retire/in_use.h"
+#include "core/retire/command_sessions.h"
+#include "core/retire/open_file_query.h"
 #include "core/retire/retire_priv.h"
 #include "rules/key.h"
 

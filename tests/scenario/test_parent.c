@@ -20,8 +20,8 @@ enum { OTHER_FLAG = 1 << 8 }; /* FLAG_INSTALLED, which only the file layer knows
 enum creator {
     MOUNT,     /* fs/core/inodes/dir_recreate.c */
     RAW_PUT,   /* node/core/ask/raw_put.c */
-    DELEGATED, /* node/core/delegate/restore.c */
-    INSTALL,   /* fs/vfs/vfs_directories.c */
+    DELEGATED, /* node/core/delegate/directory_recreation.c */
+    INSTALL,   /* fs/vfs/vfs_implicit_dirs.c */
     CREATORS
 };
 

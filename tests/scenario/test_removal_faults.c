@@ -9,7 +9,7 @@
 
 enum { FILES = 100, FILE_SIZE = 40000, NODES = 3, CLEANUP_MS = 8000, RECOVERY_MS = 30000 };
 enum { RECOVERED_MS = 300 };
-enum { BATCH_MAX = 64, BATCH_MS = 250 }; /* those of fs/core/chunks/name_sync.h */
+enum { BATCH_MAX = 64, BATCH_MS = 250 }; /* those of fs/core/chunks/unlink_sync_batch.h */
 
 static struct mounted *mount;
 static const char *directory = ""; /* in the root, a path is its own key */

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "mounted.h"
-#include "rules/torn.h"
+#include "rules/torn_files.h"
 
 enum { LARGE_SIZE = 100000 };
 

@@ -1,8 +1,8 @@
 /* bodies: a node's body store in simulated time, and the invariants of heads and bodies
  * (protocol/chunks.md#heads-and-bodies). Requests take effect in the order of the node's other disk
  * actions, and are answered after a delay of their own. */
-#include "core/members/protocol.h"
-#include "core/repair/convert.h"
+#include "core/members/protocol_version.h"
+#include "core/repair/chunk_format_conversion.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
 #include "rules/key.h"

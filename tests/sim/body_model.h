@@ -1,6 +1,6 @@
-/* body_model: the body store of core/state/body_store.h in memory, for drivers in tests. The index
- * lives in a simulated disk, so that a power cut takes it back together with the heads. The bodies
- * lie on three disks of their own, and are synced, torn and lost separately. */
+/* body_model: the body store of core/state/chunk_body_store.h in memory, for drivers in tests. The
+ * index lives in a simulated disk, so that a power cut takes it back together with the heads. The
+ * bodies lie on three disks of their own, and are synced, torn and lost separately. */
 #ifndef TOYSTORE_SIM_BODY_MODEL_H
 #define TOYSTORE_SIM_BODY_MODEL_H
 

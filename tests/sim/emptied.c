@@ -9,7 +9,7 @@
 
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
-#include "core/sweep/grace.h"
+#include "core/sweep/session_grace_period.h"
 #include "rules/key.h"
 #include "rules/version.h"
 #include "sim/blocking.h"

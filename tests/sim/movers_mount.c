@@ -3,7 +3,7 @@
  * that the file layer comes to its end and gives its memory back. */
 #include "sim/movers.h"
 #include "core/coord/coord_priv.h"
-#include "vfs/simple.h"
+#include "vfs/rpc_put_delete.h"
 
 #include <stdlib.h>
 

@@ -5,11 +5,11 @@
 #include "sim/movers.h"
 
 #include "fs/core/chunks/segments.h"
-#include "fs/core/open/announcer.h"
-#include "fs/core/open/census.h"
+#include "fs/core/open/open_file_announcer.h"
+#include "fs/core/open/cluster_open_files.h"
 #include "fs/core/requests/garbage_collector.h"
-#include "fs/core/requests/leftover_sweep.h"
-#include "fs/core/store/budget.h"
+#include "fs/core/requests/cleanup_retry.h"
+#include "fs/core/store/memory_budget.h"
 
 #include <stdlib.h>
 

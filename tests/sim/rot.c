@@ -2,7 +2,7 @@
  * there is; the table that a node keeps its own state in; or, from an old copy, everything since
  * then, and what stands beside the database with it.
  *
- * Stands in for io/recovery/start_file.c and io/recovery/log_mark.c. */
+ * Stands in for io/recovery/startup_state_file.c and io/recovery/wal_sync_mark.c. */
 #include <stdlib.h>
 
 #include "sim/sim.h"

@@ -1,7 +1,7 @@
 /* scratch_model: see scratch_model.h. */
 #include "sim/scratch_model.h"
 
-#include "core/state/scratch_job.h"
+#include "core/state/scratch_file_job.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>

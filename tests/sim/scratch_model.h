@@ -1,4 +1,4 @@
-/* scratch_model: a node's temporary files (core/state/scratch_job.h), in memory. */
+/* scratch_model: a node's temporary files (core/state/scratch_file_job.h), in memory. */
 #ifndef TOYSTORE_SIM_SCRATCH_MODEL_H
 #define TOYSTORE_SIM_SCRATCH_MODEL_H
 

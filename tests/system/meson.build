@@ -23,7 +23,7 @@ short_minutes = executable('short_minutes', 'lib/short_minutes.c', include_direc
 # Programs of other versions: these files alone know which protocol versions they speak. All other objects are
 # those of the product.
 toystored_objects = toystored.extract_objects(toystored_sources)
-versioned = files('../../node/core/members/protocol.c', '../../node/core/rpc/rpc_hello.c',
+versioned = files('../../node/core/members/protocol_version.c', '../../node/core/rpc/rpc_hello.c',
   '../../node/core/swim/swim_wire.c', '../../node/wire/messages.c')
 versioned_deps = [node_deps, msgpack.partial_dependency(includes: true, compile_args: true)]
 # Nodes of versions to come: one that still speaks the present one, and one that does not.

@@ -14,10 +14,10 @@
 #include <stdlib.h>
 
 #include "base/heap.h"
-#include "core/members/forks.h"
+#include "core/members/fork_detection.h"
 #include "core/members/identity.h"
-#include "core/members/progress.h"
-#include "core/members/protocol.h"
+#include "core/members/rollback_detection.h"
+#include "core/members/protocol_version.h"
 #include "core/rpc/rpc_priv.h"
 #include "core/swim/swim.h"
 #include "core/swim/swim_priv.h"

@@ -7,7 +7,7 @@
 #include "fs_calls.h"
 
 #include "fs/core/chunks/links.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 
 /* ---- a mount that may be killed ---- */
 

@@ -1,9 +1,9 @@
-/* A scratch space (base/scratch.h) whose file is in memory, and whose cache is so small that a few
- * entries of a tree exceed it. */
+/* A scratch space (base/scratch_file.h) whose file is in memory, and whose cache is so small that a
+ * few entries of a tree exceed it. */
 #ifndef TOYSTORE_TESTS_MEMORY_SCRATCH_H
 #define TOYSTORE_TESTS_MEMORY_SCRATCH_H
 
-#include "base/scratch.h"
+#include "base/scratch_file.h"
 
 struct memory_scratch {
     struct scratch space;

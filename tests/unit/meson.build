@@ -99,7 +99,7 @@ test('resolve', executable('test_resolve', 'test_resolve.c', include_directories
 test('output', executable('test_output', 'test_output.c',
                           objects: [toystore_cli.extract_objects(backup_output_sources, local_sync_source),
                                     node_lib.extract_objects(trusted_path_source),
-                                    fs_lib.extract_objects('vfs/pax.c')],
+                                    fs_lib.extract_objects('vfs/tar_pax_header.c')],
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
 test('trusted_clock', executable('test_trusted_clock', 'test_trusted_clock.c', include_directories: include,

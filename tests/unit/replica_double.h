@@ -3,14 +3,14 @@
 #ifndef TOYSTORE_TEST_REPLICA_DOUBLE_H
 #define TOYSTORE_TEST_REPLICA_DOUBLE_H
 
-#include "core/members/forks.h"
-#include "core/lease/name_log.h"
+#include "core/members/fork_detection.h"
+#include "core/lease/dir_change_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
-#include "core/replica/full_replica.h"
+#include "core/replica/full_disk_deletes.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica_priv.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_priv.h"
@@ -20,8 +20,8 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 
-#include "core/replica/audited.h"
-#include "core/replica/unsettled.h"
+#include "core/replica/snapshot_audit_progress.h"
+#include "core/replica/unsettled_keys.h"
 #include "disk_double.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
 
 #include "fs_calls.h"
 
-#include "fs/core/chunks/piece_list.h"
+#include "fs/core/chunks/chunk_id_list.h"
 #include "wire/file_pieces.h"
 
 #define PAGES_ROOM NAMES_RESERVED "/pages/"

@@ -10,7 +10,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/block_cache.h"
+#include "base/malloc_cache.h"
 #include "base/pool.h"
 
 enum { BURST = 20000, KEPT_MAX = 1100 << 10, SLACK = 200 << 10 };

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/arena.h"
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/hash.h"
 
 enum { LARGE = 100000 };

@@ -7,7 +7,7 @@
 
 #include "fs_calls.h"
 
-#include "fs/core/confine/confine.h"
+#include "fs/core/confine/export_confinement.h"
 
 #define HANDLES_ROOM ".toystore/handles/"
 

@@ -1,5 +1,5 @@
 /* caller: which signals end a thread that waits. */
-#include "mount/caller.h"
+#include "mount/calling_process.h"
 #include "mount/proc.h"
 
 #include <pthread.h>

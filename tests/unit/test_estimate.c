@@ -1,5 +1,5 @@
 /* The estimate of a rebalance, at a size that no other test reaches: 100 million files, 50 TB. */
-#include "verdict/estimate.h"
+#include "verdict/rebalance_estimate.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fs/core/chunks/file_record.h"
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 enum { FLAGS_AT = 1, PATCH = 11 };
 

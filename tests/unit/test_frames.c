@@ -1,6 +1,6 @@
 /* Framed values and erasure-coded shards: what goes in comes out, and corruption is noticed. */
 #include "base/prng.h"
-#include "rules/frames.h"
+#include "rules/compression_frames.h"
 #include "rules/shards.h"
 #include "rules/stripe.h"
 #include "wire/record.h"

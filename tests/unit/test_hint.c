@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #define TEST_HINTS
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 #include "replica_double.h"
 
 #include "core/coord/coord.h"

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "rules/history_trash.h"
+#include "rules/trash_snapshot_holds.h"
 
 #define MINUTE HISTORY_MINUTE_US
 #define HOUR   (60 * MINUTE)

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "../../fs/http/escape.h"
-#include "../../fs/http/fields.h"
+#include "../../fs/http/percent_encoding.h"
+#include "../../fs/http/form_fields.h"
 
 #define PAIRS "application/x-www-form-urlencoded"
 #define PARTS "multipart/form-data; boundary=\"-x\""

@@ -1,6 +1,6 @@
 /* The fsynced copy of the write-ahead log's mark shows that a log is too short. It may be much
  * older than a lost mark, so it never shows that corruption lies beyond the last fsync. */
-#include "io/recovery/log_mark.h"
+#include "io/recovery/wal_sync_mark.h"
 
 #include <errno.h>
 #include <fcntl.h>

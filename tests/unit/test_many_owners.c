@@ -8,11 +8,11 @@
 
 #include <cmocka.h>
 
-#include "core/coord/chunk_copy.h"
+#include "core/coord/chunk_read_repair.h"
 #include "core/coord/coord_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/relay/relay.h"
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/view/view.h"
 
 enum { KEYS = 300, COPIES = 3, CALLS = KEYS * COPIES };

@@ -8,7 +8,7 @@
 
 #include "fs_calls.h"
 
-#include "fs/core/store/budget.h"
+#include "fs/core/store/memory_budget.h"
 
 enum { PIECE = 500000 };
 

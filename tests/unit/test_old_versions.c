@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "io/store/value_files.h"
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 #include "rules/old_versions.h"
 
 #define MINUTE HISTORY_MINUTE_US

@@ -8,7 +8,7 @@
 
 #include "../page_tree.h"
 #include "rules/content_version.h"
-#include "rules/fork_file.h"
+#include "rules/diverged_file_compare.h"
 #include "wire/page_cursor.h"
 
 #define EXTENT_BYTES UINT64_C(5)

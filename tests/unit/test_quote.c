@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/json.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 
 static void ordinary_names_stay(void **state)
 {

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "secret/certificate.h"
-#include "secret/guard_priv.h"
+#include "secret/credentials_priv.h"
 
 #define ONE "one-secret-that-is-long-enough-for-this"
 #define TWO "two-secret-that-is-long-enough-for-this"

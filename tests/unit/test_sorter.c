@@ -1,4 +1,4 @@
-/* The external sort (base/sorter.h), on a real temporary file. */
+/* The external sort (base/external_sorter.h), on a real temporary file. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "io/temporary_file.h"
 
 #include <sys/stat.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/prng.h"
 #include "io/net/stream.h"
 #include "wire/pack.h"

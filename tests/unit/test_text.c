@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/text.h"
+#include "base/text_file.h"
 
 static char error[200];
 

@@ -1,6 +1,6 @@
 /* tolerance: `writable` is the number of nodes that can fail, whichever they are, while every
  * partition keeps its quorums. Each layout is compared with every set of failures. */
-#include "rules/tolerance.h"
+#include "rules/fault_tolerance.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

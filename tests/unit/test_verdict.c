@@ -1,11 +1,11 @@
 /* The verdict for evidence that real processes of this release cannot produce in a short test:
  * older members, missing records, and ages of days. */
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 #include "tree/trash_list.h"
 #include "vfs/mirror_name.h"
 #include "report_json.h"
-#include "verdict/job_failures.h"
-#include "verdict/job_intervals.h"
+#include "verdict/backup_mirror_failures.h"
+#include "verdict/backup_mirror_intervals.h"
 #include "verdict/verdict.h"
 
 #include <setjmp.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "fs/core/chunks/window.h"
+#include "fs/core/chunks/transfer_window.h"
 
 enum { MIB = 1 << 20, LEAST = 2 * MIB, CHUNKS = 1000, US = 1000, MS = 1000000 };
 

@@ -2,7 +2,7 @@
 #include "backup/format/bucket_member.h"
 
 #include "backup/format/format.h"
-#include "client/codec.h"
+#include "client/msgpack_readers.h"
 #include "wire/pack.h"
 
 #include <inttypes.h>

@@ -14,7 +14,7 @@
 #ifndef TOYSTORE_FS_BACKUP_BUCKET_MEMBER_H
 #define TOYSTORE_FS_BACKUP_BUCKET_MEMBER_H
 
-#include "buckets/saved_key.h"
+#include "buckets/object_version_list.h"
 
 enum bucket_member_kind {
     BUCKET_MEMBER_SETTINGS,

@@ -1,9 +1,9 @@
 /* What a backup adds to the pax format.
  *
- * The label (label.h) is the comment of a global header before the first member. Some readers
- * reject a header that no member follows, so in an archive without members it comes right after the
- * end marker. The quota and class of a directory are a comment in its own extended header, and
- * so is the origin of a large file (origin.h).
+ * The label (archive_label.h) is the comment of a global header before the first member. Some
+ * readers reject a header that no member follows, so in an archive without members it comes right
+ * after the end marker. The quota and class of a directory are a comment in its own extended
+ * header, and so is the origin of a large file (etag_comment.h).
  *
  * The checksum (checksum.h) of an archive with members is the comment of a global header right
  * after the end marker, where other readers have stopped. The label says that it must be there.

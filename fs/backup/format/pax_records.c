@@ -5,7 +5,7 @@
  * second time as LIBARCHIVE.xattr.NAME. That second record shows which escaping is in use. */
 #include "backup/format/pax_records.h"
 
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 
 #include <stdlib.h>
 

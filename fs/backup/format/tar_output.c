@@ -1,11 +1,11 @@
 /* The local file that a backup is written to; see tar_output.h. */
 #include "backup/format/tar_output.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "backup/format/checksum.h"
 
 #include "fs/core/store/acl.h"
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -3,8 +3,8 @@
 
 #include "backup/format/acl_text.h"
 #include "backup/format/format.h"
-#include "vfs/owned.h"
-#include "backup/format/origin.h"
+#include "vfs/xattr_array.h"
+#include "backup/format/etag_comment.h"
 #include "backup/format/pax_records.h"
 #include "client/client.h"
 #include "tree/paths.h"
@@ -12,9 +12,9 @@
 #include "backup/format/tar_source.h"
 #include "backup/format/tar_trailer.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "fs/core/store/acl.h"
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 
 #include <archive.h>
 #include <archive_entry.h>

@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_BACKUP_TAR_READER_H
 
 #include "base/buf.h"
-#include "backup/format/label.h"
+#include "backup/format/archive_label.h"
 #include "client/progress.h"
 #include "vfs/vfs.h"
 
@@ -30,7 +30,7 @@ struct member {
     struct vfs_file *file;
     bool has_settings; /* true if the archive records the directory's quota and storage class */
     struct directory_settings settings;
-    uint64_t origin; /* id from which a large file's S3 ETag derives (origin.h); 0: none */
+    uint64_t origin; /* id from which a large file's S3 ETag derives (etag_comment.h); 0: none */
     uint64_t number; /* the member's position in the archive */
 };
 

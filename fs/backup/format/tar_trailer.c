@@ -3,7 +3,7 @@
 
 #include "backup/format/pax_records.h"
 #include "backup/format/tar_output.h"
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 
 struct slice trailer_skip_zeros(struct slice bytes)
 {

@@ -1,8 +1,8 @@
 /* The ACL and the policy of S3 buckets during a restore; see bucket_access.h. */
 #include "backup/restore/bucket_access.h"
 
-#include "backup/restore/implied.h"
-#include "buckets/public.h"
+#include "backup/restore/implied_directories.h"
+#include "buckets/public_access.h"
 #include "s3/bucket/setting_names.h"
 
 #include <stdlib.h>

@@ -6,11 +6,11 @@
  */
 #include "backup/restore/bucket_restore.h"
 
-#include "backup/restore/bucket_backlog.h"
-#include "backup/restore/refusal_store.h"
+#include "backup/restore/deferred_bucket_members.h"
+#include "backup/restore/object_lock_refusals.h"
 #include "buckets/import.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_rename_and_update.h"
 #include "wire/messages.h"
 
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #include "backup/restore/bucket_selection.h"
 
 #include "backup/restore/bucket_restore.h"
-#include "backup/restore/selection.h"
-#include "client/spill.h"
+#include "backup/restore/path_selection.h"
+#include "client/spill_file.h"
 
 #include <stdlib.h>
 

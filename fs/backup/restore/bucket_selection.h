@@ -1,5 +1,6 @@
-/* The part of restore --only that concerns buckets (selection.h). It restores the settings of the
- * buckets at or below the path, and the versions of the keys there that the last archive still has.
+/* The part of restore --only that concerns buckets (path_selection.h). It restores the settings of
+ * the buckets at or below the path, and the versions of the keys there that the last archive still
+ * has.
  */
 #ifndef TOYSTORE_FS_BACKUP_BUCKET_SELECTION_H
 #define TOYSTORE_FS_BACKUP_BUCKET_SELECTION_H

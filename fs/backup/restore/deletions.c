@@ -1,7 +1,7 @@
 /* Carries out deletion lists; see deletions.h. */
 #include "backup/restore/deletions.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "client/walks/walk.h"
 #include "vfs/bucket_settings.h"
 

@@ -6,7 +6,7 @@
 #define TOYSTORE_FS_BACKUP_DELETIONS_H
 
 #include "backup/path_map.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 
 /* Removes each path in the set `paths`, relative to `top`, from the store. Returns the number of
  * failures, which it has printed. */

@@ -9,15 +9,15 @@
  * Links start in groups, whose requests then travel together and share disk syncs. */
 #include "backup/restore/extract.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "backup/restore/bucket_access.h"
 #include "backup/restore/bucket_restore.h"
 #include "backup/restore/deletions.h"
 #include "backup/restore/extract_access.h"
 #include "backup/restore/extract_job.h"
-#include "backup/restore/placement.h"
+#include "backup/restore/directory_rename_check.h"
 
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "fs/core/store/acl.h"
 #include "vfs/vfs_handle.h"
 

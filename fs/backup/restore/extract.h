@@ -9,11 +9,11 @@
 #define TOYSTORE_FS_BACKUP_EXTRACT_H
 
 #include "base/waitq.h"
-#include "client/access/barrier.h"
+#include "client/access/search_restrictions.h"
 #include "backup/path_map.h"
 #include "backup/restore/settings_restore.h"
 #include "backup/format/tar_reader.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 
 /* Limits on concurrent commits and cached directories. A large commit is that of a file over
  * VFS_SMALL_MAX bytes. */
@@ -70,8 +70,8 @@ struct extraction {
     struct path_map implied;
     /* S3 bucket name -> state of its ACL and policy (bucket_access.c), for all archives. */
     struct path_map buckets;
-    /* A directory's real path -> its FILEID, to detect concurrent renames (placement.c), for all
-     * archives. */
+    /* A directory's real path -> its FILEID, to detect concurrent renames
+     * (directory_rename_check.c), for all archives. */
     struct path_map placed;
     struct path_map outward; /* set of the archive's symbolic links with ".." in their target */
     bool has_leftovers;      /* true if the deletions of an archive of the chain were skipped */

@@ -1,7 +1,7 @@
 /* Restricts the permissions of restored files; see extract_access.h. */
 #include "backup/restore/extract_access.h"
 
-#include "client/access/parents.h"
+#include "client/access/parent_permissions.h"
 #include "client/client.h"
 #include "fs/core/store/acl.h"
 

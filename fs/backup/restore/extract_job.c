@@ -1,14 +1,14 @@
 /* Creates one member of an archive in the store; see extract_job.h. */
 #include "backup/restore/extract_job.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "backup/restore/bucket_access.h"
 #include "backup/restore/bucket_restore.h"
 #include "backup/restore/deletions.h"
-#include "backup/restore/implied.h"
-#include "backup/restore/placement.h"
+#include "backup/restore/implied_directories.h"
+#include "backup/restore/directory_rename_check.h"
 
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "fs/core/store/acl.h"
 #include "vfs/vfs_fingerprint.h"
 

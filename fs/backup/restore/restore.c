@@ -1,17 +1,17 @@
 /* toystore restore: finds the archives and the target directory, and extracts one archive after
- * the other, if they form a chain (chain.h). It stops at the first archive that cannot be restored
- * completely; with --accept-loss, only at one that cannot be read. */
+ * the other, if they form a chain (incremental_chain.h). It stops at the first archive that cannot
+ * be restored completely; with --accept-loss, only at one that cannot be read. */
 #include "backup/restore/restore.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "backup/restore/bucket_access.h"
 #include "backup/restore/bucket_restore.h"
-#include "backup/restore/chain_store.h"
+#include "backup/restore/chain_position_record.h"
 #include "backup/restore/extract_access.h"
-#include "backup/restore/implied.h"
-#include "backup/restore/placement.h"
-#include "backup/restore/selection.h"
-#include "client/spill.h"
+#include "backup/restore/implied_directories.h"
+#include "backup/restore/directory_rename_check.h"
+#include "backup/restore/path_selection.h"
+#include "client/spill_file.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Applies archived quotas and classes; see settings_restore.h. */
 #include "backup/restore/settings_restore.h"
 
-#include "client/files/directory.h"
-#include "client/settings/classes.h"
+#include "client/files/directory_identity.h"
+#include "client/settings/storage_classes.h"
 #include "client/settings/quotas.h"
 
 #include <stdlib.h>

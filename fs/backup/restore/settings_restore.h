@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
 #define TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
 
-#include "backup/settings.h"
+#include "backup/directory_settings.h"
 #include "client/client.h"
 
 struct settings_restore {

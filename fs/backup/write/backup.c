@@ -1,24 +1,24 @@
-/* toystore backup; see backup.h. passes.h writes the archive, and index_file.h has the order in
- * which the archive and the index become durable. */
+/* toystore backup; see backup.h. scan_passes.h writes the archive, and index_file.h has the order
+ * in which the archive and the index become durable. */
 #include "backup/write/backup.h"
 
-#include "client/access/parents.h"
-#include "backup/format/chain.h"
+#include "client/access/parent_permissions.h"
+#include "backup/format/incremental_chain.h"
 #include "backup/write/index_file.h"
-#include "backup/write/passes.h"
-#include "client/settings/job_record.h"
+#include "backup/write/scan_passes.h"
+#include "client/settings/job_outcome_record.h"
 #include "client/losses/loss_guard.h"
 #include "client/settings/snapshots.h"
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "client/settings/snapshot_settings.h"
-#include "client/overlay/overlay.h"
+#include "client/overlay/mirror_overlay.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "fs/core/store/keys.h"
 #include "fs/core/store/report_decode.h"
 #include "rules/key.h"
-#include "vfs/pax.h"
-#include "verdict/job_failures.h"
+#include "vfs/tar_pax_header.h"
+#include "verdict/backup_mirror_failures.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,7 +42,8 @@ struct backup_request {
     void *arg;
 };
 
-/* Finds the directory, and gives `io` an overlay (client/overlay/overlay.h) unless that fails. */
+/* Finds the directory, and gives `io` an overlay (client/overlay/mirror_overlay.h) unless that
+ * fails. */
 static int open_top(struct store_client *client, struct store_io *io, const char *directory,
                     struct reply *top)
 {

@@ -6,9 +6,9 @@
 #include "backup/format/format.h"
 #include "buckets/bucket.h"
 #include "client/losses/loss_guard.h"
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 #include "wire/pack.h"
 
 #include <stdio.h>

@@ -1,9 +1,10 @@
 /* Writes the settings and versions of S3 buckets into an archive (bucket_member.h), after its
- * files. An incremental backup writes those that differ from their stamps (bucket_stamps.h). */
+ * files. An incremental backup writes those that differ from their stamps (bucket_index_entries.h).
+ */
 #ifndef TOYSTORE_FS_BACKUP_BUCKET_EXPORT_H
 #define TOYSTORE_FS_BACKUP_BUCKET_EXPORT_H
 
-#include "backup/write/bucket_stamps.h"
+#include "backup/write/bucket_index_entries.h"
 #include "backup/write/copy.h"
 
 struct bucket_export {

@@ -1,7 +1,7 @@
 /* Compares a scan with the index; see changes.h. */
 #include "backup/write/changes.h"
 
-#include "backup/write/row_join.h"
+#include "backup/write/path_table_join.h"
 
 static void delete_row(struct row_cursor *at, struct path_sorter *list)
 {

@@ -4,14 +4,14 @@
 #include "backup/format/acl_text.h"
 #include "backup/write/copy_queue.h"
 #include "backup/format/format.h"
-#include "backup/format/origin.h"
+#include "backup/format/etag_comment.h"
 #include "client/connection/cluster_version.h"
-#include "client/overlay/overlay.h"
-#include "client/spill.h"
+#include "client/overlay/mirror_overlay.h"
+#include "client/spill_file.h"
 
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 #include "vfs/vfs_fingerprint.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -13,7 +13,7 @@
 #include "backup/write/index.h"
 #include "backup/path_map.h"
 #include "backup/write/tree_scan.h"
-#include "backup/settings.h"
+#include "backup/directory_settings.h"
 
 struct copier {
     struct store_io *io;

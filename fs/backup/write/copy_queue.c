@@ -1,7 +1,7 @@
 /* The read-ahead of a backup; see copy_queue.h. */
 #include "backup/write/copy_queue.h"
 
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

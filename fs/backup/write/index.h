@@ -4,8 +4,8 @@
 #ifndef TOYSTORE_FS_BACKUP_INDEX_H
 #define TOYSTORE_FS_BACKUP_INDEX_H
 
-#include "backup/format/label.h"
-#include "backup/write/row_table.h"
+#include "backup/format/archive_label.h"
+#include "backup/write/path_table.h"
 
 #include <stdio.h>
 
@@ -18,8 +18,9 @@ enum index_format {
 };
 
 struct index {
-    struct row_table files;    /* attributes of each file already backed up, by clean path */
-    struct row_table versions; /* entries for S3 settings and object versions (bucket_stamps.h) */
+    struct row_table files; /* attributes of each file already backed up, by clean path */
+    struct row_table
+        versions; /* entries for S3 settings and object versions (bucket_index_entries.h) */
     /* The next archive's place in the chain, without its id; next.chain is 0 until one is
      * chosen. */
     struct chain_link next;

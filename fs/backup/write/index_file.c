@@ -1,8 +1,8 @@
 /* The index on the local disk; see index_file.h. */
 #include "backup/write/index_file.h"
 
-#include "base/quote.h"
-#include "client/spill.h"
+#include "base/name_quoting.h"
+#include "client/spill_file.h"
 #include "tree/paths.h"
 #include "client/client.h"
 

@@ -14,7 +14,7 @@
 #ifndef TOYSTORE_FS_BACKUP_INDEX_FILE_H
 #define TOYSTORE_FS_BACKUP_INDEX_FILE_H
 
-#include "backup/write/index_cluster.h"
+#include "backup/write/index_cluster_check.h"
 #include "client/local_sync.h"
 #include "system/trusted_path.h"
 

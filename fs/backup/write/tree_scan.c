@@ -1,14 +1,14 @@
 /* Merges a walk with the index; see tree_scan.h. */
 #include "backup/write/tree_scan.h"
 
-#include "client/settings/omissions.h"
-#include "client/overlay/overlay.h"
-#include "client/spill.h"
+#include "client/settings/snapshot_omissions.h"
+#include "client/overlay/mirror_overlay.h"
+#include "client/spill_file.h"
 #include "client/walks/walk.h"
 #include "fs/core/store/fs_priv.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_handle.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 /* The header of a directory's handle in scan->handles. The bytes of the handle follow. */
 struct handle_header {

@@ -1,12 +1,12 @@
-/* One walk over a directory tree in name order, merged with the index into a table (row_table.h).
+/* One walk over a directory tree in name order, merged with the index into a table (path_table.h).
  *
  * A backup decides everything from one scan, so its deletion list and its files cannot disagree.
  * The scan keeps a handle of each directory, which can therefore be read after a rename. */
 #ifndef TOYSTORE_FS_BACKUP_TREE_SCAN_H
 #define TOYSTORE_FS_BACKUP_TREE_SCAN_H
 
-#include "backup/write/row_table.h"
-#include "backup/settings.h"
+#include "backup/write/path_table.h"
+#include "backup/directory_settings.h"
 #include "client/losses/lost_files.h"
 
 struct tree_scan_options {

@@ -1,14 +1,14 @@
 /* change: leave, join, remove and config copies. Each asks a node for a change of the layout, logs
  * that, and follows the rebalance to its end. */
-#include "cli/cmd/change_priv.h"
+#include "cli/cmd/membership_change_priv.h"
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/cli.h"
 #include "client/settings/change_log.h"
 #include "client/health/health.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "cli/watch.h"
 
 #include <stdio.h>

@@ -1,12 +1,12 @@
 /* The command check, and the check with which repair ends. The node does the work; this file prints
  * its findings. */
 #include "base/json.h"
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "client/health/check_call.h"
-#include "client/health/deleted_files.h"
+#include "client/health/consistency_check_rpc.h"
+#include "client/health/deleted_file_cleanup.h"
 #include "client/files/lookup.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "cli/cmd/check_versions.h"
 #include "cli/cmd/lost_found.h"
 #include "cli/cmd/repair.h"

@@ -6,12 +6,12 @@
  * snapshot. */
 #include "cli/cmd/check_versions.h"
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "client/walks/version_walk.h"
 #include "client/walks/walk.h"
 #include "fs/core/store/keys.h"
 #include "io/temporary_file.h"
-#include "vfs/vfs_annex.h"
+#include "vfs/vfs_hidden_bucket_dirs.h"
 
 #include <stdio.h>
 #include <stdlib.h>

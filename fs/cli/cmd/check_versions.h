@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_CMD_CHECK_VERSIONS_H
 
 #include "cli/cli.h"
-#include "client/health/check_call.h"
+#include "client/health/consistency_check_rpc.h"
 
 enum versions_mode { VERSIONS_CHECK, VERSIONS_REPAIR };
 

@@ -5,7 +5,7 @@
 #include "client/settings/change_log.h"
 
 #include "base/clock.h"
-#include "base/utc.h"
+#include "base/utc_format.h"
 #include "fs/core/store/internal_record.h"
 #include "vfs/trusted_clock.h"
 #include "fs/core/store/report_decode.h"

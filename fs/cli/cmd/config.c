@@ -1,14 +1,14 @@
 /* config: `toystore config` shows and changes the cluster's settings, one table row each. */
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "cli/cli.h"
-#include "cli/cmd/class.h"
-#include "cli/cmd/intervals.h"
+#include "cli/cmd/storage_class.h"
+#include "cli/cmd/config_backup_intervals.h"
 #include "cli/cmd/quota.h"
 #include "cli/cmd/config_history.h"
 #include "cli/cmd/config_quorum.h"
 #include "client/settings/snapshot_settings.h"
 #include "cli/columns.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 

@@ -2,7 +2,8 @@
  *
  * The present is read from an unnamed snapshot, because a walk over changing files would take a
  * renamed one for removed. The connection holds both snapshots, so the node releases them however
- * this process ends. A failed read stops the process (client/run_end.h) before any line is printed.
+ * this process ends. A failed read stops the process (client/fatal_exit.h) before any line is
+ * printed.
  */
 #include "client/losses/loss_guard.h"
 #include "client/settings/snapshot_settings.h"

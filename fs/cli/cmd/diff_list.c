@@ -10,11 +10,11 @@
  * name without a partner was added or removed. */
 #include "cli/cmd/diff_list.h"
 
-#include "client/scan/findings.h"
-#include "client/scan/inspector.h"
+#include "client/scan/file_comparison.h"
+#include "client/scan/file_prefetch.h"
 #include "fs/core/store/keys.h"
-#include "rules/retention.h"
-#include "tree/pairing.h"
+#include "rules/snapshot_retention.h"
+#include "tree/tree_entry_matching.h"
 
 #include <stdlib.h>
 

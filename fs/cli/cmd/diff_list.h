@@ -1,9 +1,9 @@
-/* Computes the lines of `toystore diff`: turns the paired files of two trees (tree/pairing.h) into
- * a sorted list of added, removed, renamed and changed paths. */
+/* Computes the lines of `toystore diff`: turns the paired files of two trees
+ * (tree/tree_entry_matching.h) into a sorted list of added, removed, renamed and changed paths. */
 #ifndef TOYSTORE_CLI_CMD_DIFF_LIST_H
 #define TOYSTORE_CLI_CMD_DIFF_LIST_H
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "client/scan/scanned_tree.h"
 
 struct diff_side {

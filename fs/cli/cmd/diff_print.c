@@ -1,6 +1,6 @@
 /* Prints the lines of `toystore diff`. Both formats keep every byte of every name. */
 #include "cli/cmd/diff_list.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 
 #include <jansson.h>
 #include <stdio.h>

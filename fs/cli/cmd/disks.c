@@ -1,12 +1,12 @@
 /* disks: `toystore disks` lists the disks and data directories of all storage nodes, each of which
  * it asks directly. `toystore disks drain NODE PATH` empties a disk, and follows the progress. */
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "client/progress.h"
 #include "cli/cli.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 #include "client/size.h"
 #include "client/settings/change_log.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "cli/render.h"
 #include "fs/core/store/report_decode.h"
 

@@ -2,7 +2,7 @@
 #include "base/json.h"
 #include "cli/cli.h"
 #include "client/files/lookup.h"
-#include "cli/usage.h"
+#include "cli/disk_usage_requests.h"
 
 #include "cli/columns.h"
 #include "wire/messages.h"

@@ -4,16 +4,16 @@
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
 #include "base/scratch_map.h"
 #include "cli/cli.h"
-#include "cli/usage.h"
+#include "cli/disk_usage_requests.h"
 #include "client/files/file_extents.h"
-#include "client/settings/stripe.h"
+#include "client/settings/erasure_stripe.h"
 
 #include "client/connection/cluster_version.h"
 #include "client/walks/version_walk.h"
 #include "client/walks/walk.h"
 #include "cli/cmd/du_sums.h"
 #include "cli/columns.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 #include "fs/core/store/keys.h"
 #include "wire/messages.h"
 

@@ -5,7 +5,7 @@
 #define TOYSTORE_CLI_CMD_DU_SUMS_H
 
 #include "base/hash.h"
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "io/temporary_file.h"
 
 struct du_sizes {

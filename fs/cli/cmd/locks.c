@@ -1,9 +1,9 @@
 /* `toystore locks` lists file locks with the mounts that hold them or wait for them. With
  * --open, it lists the deleted and replaced files whose data is kept because they are open. */
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "cli/json_names.h"
-#include "cli/locks/survey.h"
+#include "cli/json_file_names.h"
+#include "cli/locks/lock_listing_state.h"
 #include "cli/render.h"
 #include "client/connection/cluster_version.h"
 #include "client/files/lookup.h"

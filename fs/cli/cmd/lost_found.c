@@ -4,11 +4,11 @@
 #include "cli/cmd/lost_found.h"
 
 #include "client/files/lookup.h"
-#include "fs/core/identity/identity.h"
-#include "rules/annex.h"
+#include "fs/core/identity/inline_file_identity.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 #include <stdio.h>
 

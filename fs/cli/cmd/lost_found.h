@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_CMD_LOST_FOUND_H
 
 #include "cli/cli.h"
-#include "client/health/check_call.h"
+#include "client/health/consistency_check_rpc.h"
 #include "tree/paths.h"
 
 /* Links the unreachable files of a check's `report` into lost+found, and corrects link counts.

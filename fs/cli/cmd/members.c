@@ -4,11 +4,11 @@
 #include "cli/cmd/members.h"
 
 #include "base/base.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "base/utf8.h"
 #include "client/connection/remote.h"
 #include "client/size.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 #include "cli/render.h"
 #include "fs/core/store/report_decode.h"
 

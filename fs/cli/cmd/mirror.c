@@ -1,7 +1,7 @@
 /* `toystore mirror` and `toystore receive`: checks their arguments, and calls mirror/mirror.h. */
 #include "mirror/mirror.h"
 #include "cli/cli.h"
-#include "client/overlay/source.h"
+#include "client/overlay/mirror_source_identity.h"
 #include "client/size.h"
 
 #include <unistd.h>

@@ -2,10 +2,10 @@
 #include "cli/cmd/quota.h"
 
 #include "cli/columns.h"
-#include "cli/json_names.h"
-#include "cli/usage.h"
+#include "cli/json_file_names.h"
+#include "cli/disk_usage_requests.h"
 #include "client/connection/cluster_version.h"
-#include "client/files/directory.h"
+#include "client/files/directory_identity.h"
 #include "client/settings/quotas.h"
 #include "client/size.h"
 #include "options/mistyped.h"

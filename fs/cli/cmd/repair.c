@@ -2,8 +2,8 @@
  * compared what it can and scrubbed its data, and prints the results; see repair_priv.h. */
 #include "cli/cmd/repair.h"
 
-#include "base/quote.h"
-#include "client/waiting.h"
+#include "base/name_quoting.h"
+#include "client/wait_messages.h"
 #include "cli/cmd/repair_priv.h"
 
 #include <stdio.h>

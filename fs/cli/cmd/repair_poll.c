@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "cli/watch.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Prints a repair's progress bar, and the totals of each node. */
 #include "cli/cmd/repair_priv.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "cli/watch.h"
 
 #include <jansson.h>

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 
 #include "client/health/health.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 
 #include <time.h>
 
@@ -41,12 +41,13 @@ struct round {
     struct health health; /* the cluster's health, fetched only once a node stops making progress */
 };
 
-/* ---- repair_members.c ---- */
+/* ---- repair_node_selection.c ---- */
 /* Allocates round->sites, and fills it with the storage nodes to repair. Dead ones are counted in
  * round->unreached. Returns false, after printing the cause, if `node` sends no list of members. */
 bool repair_find_sites(struct round *round, const char *node);
 
-/* ---- repair_site.c: a node that fails is reported, is done, and counts as unreached ---- */
+/* ---- repair_node_connection.c: a node that fails is reported, is done, and counts as unreached
+ * ---- */
 /* Connects to the storage node, and starts its repair. */
 void repair_site_begin(struct round *round, struct site *site);
 /* Asks the node to begin, continue or report its repair, and updates site->progress. */

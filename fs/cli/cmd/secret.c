@@ -5,7 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/columns.h"
-#include "cli/secret_denied.h"
+#include "cli/secret_permission_error.h"
 #include "rules/access_scope.h"
 #include "secret/certificate.h"
 

@@ -2,15 +2,15 @@
  * a rebalance, or when the cluster is healthy. */
 #include "cli/cmd/status.h"
 
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "cli/json_names.h"
-#include "cli/usage.h"
-#include "cli/rebalance_line.h"
+#include "cli/json_file_names.h"
+#include "cli/disk_usage_requests.h"
+#include "cli/rebalance_progress_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
 #include "client/size.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "base/clock.h"
 #include "base/utf8.h"
 

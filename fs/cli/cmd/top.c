@@ -1,12 +1,12 @@
 /* toystore top: shows the load of each client and storage node. It asks one node for the counters
  * of all members, and prints how they have grown: on a terminal until it is interrupted, and
  * elsewhere once. It changes no mode of the terminal, so any signal may end it. */
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "cli/cmd/top_rates.h"
 #include "cli/columns.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 #include "client/size.h"
 
 #include <jansson.h>

@@ -4,7 +4,7 @@
 #include "cli/cmd/top_rates.h"
 
 #include "base/map.h"
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  * nothing that exists is overwritten. */
 #include "cli/cmd/undelete.h"
 
-#include "cli/json_names.h"
+#include "cli/json_file_names.h"
 #include "cli/snapshot_time.h"
 #include "client/interrupt.h"
 #include "fs/core/store/report_decode.h"

@@ -5,7 +5,7 @@
 #include "cli/cmd/undelete.h"
 
 #include "buckets/import.h"
-#include "buckets/public.h"
+#include "buckets/public_access.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

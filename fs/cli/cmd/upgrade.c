@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "cli/cmd/upgrade_print.h"
 #include "client/settings/change_log.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 
 #include <stdio.h>
 #include <stdlib.h>

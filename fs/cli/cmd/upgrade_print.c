@@ -1,7 +1,7 @@
 /* Prints the state of an upgrade for `toystore upgrade`, as text or as JSON. */
 #include "cli/cmd/upgrade_print.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "cli/render.h"
 
 #include <jansson.h>
@@ -15,7 +15,7 @@ static struct text_list list_waiting_features(struct arena *arena, const struct 
         const char *text;
     } features[] = {
 #define ALLOWS(constant, version, text) {version, text},
-#include "wire/allows.def"
+#include "wire/features_by_version.def"
 #undef ALLOWS
     };
     struct text_list list = {0};

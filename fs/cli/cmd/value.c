@@ -1,9 +1,9 @@
 /* The commands put, get and rm. They work through vfs/vfs.h, and so act like `cat > KEY`,
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
-#include "base/output.h"
+#include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "cli/input.h"
+#include "cli/stdin_reader.h"
 #include "client/files/lookup.h"
 
 #include <stdio.h>

@@ -3,8 +3,8 @@
  * A mount's own list replaces its entries in a lock record. It does not count if the record lacks
  * the mount, which may have lost its locks without knowing it yet. The entries of a mount that
  * gives no list become rows as they are. */
-#include "cli/jobs.h"
-#include "cli/locks/survey.h"
+#include "cli/child_process_jobs.h"
+#include "cli/locks/lock_listing_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>

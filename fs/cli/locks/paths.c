@@ -4,9 +4,9 @@
  * directories above them, and the store leads from an outdated key to the current one. That costs a
  * few reads for each file. Only a file without such a hint needs a search of the tree, which is
  * short unless the user has named a directory. Without a quorum, the hints are used unchecked. */
-#include "cli/locks/survey.h"
+#include "cli/locks/lock_listing_state.h"
 #include "client/files/lookup.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "client/walks/walk.h"
 #include "vfs/vfs_handle.h"
 

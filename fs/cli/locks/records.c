@@ -1,7 +1,7 @@
 /* Reads the lock records with strict quorums, and drops the entries of retired sessions. Those stay
  * in a record until the file is locked again, but block no lock. After the first request that finds
  * no quorum, no other is started. */
-#include "cli/locks/survey.h"
+#include "cli/locks/lock_listing_state.h"
 
 #include "wire/session_day.h"
 

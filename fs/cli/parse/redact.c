@@ -15,7 +15,7 @@ enum option_class redact_classify_option(const char *name)
     } options[] = {
 #define OPTION(field, name, type, default, low, high, argument, help) {name, #type},
 #define MORE(field, name, type, high, argument, help)                 {name, #type},
-#include "options/options_more.def"
+#include "options/program_options.def"
 #include <toystore/options.def>
 #undef OPTION
 #undef MORE

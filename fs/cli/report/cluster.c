@@ -4,8 +4,8 @@
 #include "base/map.h"
 #include "cli/command.h"
 #include "cli/report/collect.h"
-#include "client/health/roster.h"
-#include "secret/guard.h"
+#include "client/health/member_list.h"
+#include "secret/credentials.h"
 #include "fs/core/store/report_decode.h"
 
 #include <ctype.h>

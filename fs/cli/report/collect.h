@@ -1,10 +1,10 @@
-/* The collectors of a bug report (facts.h). They read only the sources that they name: never the
- * environment, a certificate, the settings of a mirror, or a file of the store. */
+/* The collectors of a bug report (collected_items.h). They read only the sources that they name:
+ * never the environment, a certificate, the settings of a mirror, or a file of the store. */
 #ifndef TOYSTORE_CLI_REPORT_COLLECT_H
 #define TOYSTORE_CLI_REPORT_COLLECT_H
 
 #include "cli/cli.h"
-#include "cli/report/facts.h"
+#include "cli/report/collected_items.h"
 
 #define CONTACT_WITHOUT_SECRET "-"
 

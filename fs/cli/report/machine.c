@@ -1,9 +1,9 @@
 /* Collects the versions of this machine's software, and the state of its nodes and mounts as the
  * kernel sees it. */
-#include "base/text.h"
+#include "base/text_file.h"
 #include "cli/local_path.h"
 #include "cli/report/collect.h"
-#include "startup/hold_file.h"
+#include "startup/upgrade_hold_file.h"
 #include "system/release.h"
 
 #include <glob.h>

@@ -3,8 +3,8 @@
  * stop at the first mistake, which may be the subject of the report.
  *
  * The options also give the addresses at which a member may answer, and the secrets to remove. */
-#include "base/text.h"
-#include "cli/local_call.h"
+#include "base/text_file.h"
+#include "cli/syscall_timeout.h"
 #include "cli/parse/redact.h"
 #include "cli/report/collect.h"
 #include "secret/secrets.h"

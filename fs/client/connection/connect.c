@@ -1,6 +1,6 @@
 /* Connects to the node that the command line names, or else to this machine's service. */
 #include "client/client.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "startup/host.h"
 #include "options/options.h"
 

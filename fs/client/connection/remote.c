@@ -1,15 +1,15 @@
 /* The command line's connection to a node. It sends requests, including the file layer's through
  * the store face, and matches the replies. remote_wait.c drives it. */
 #include "client/connection/remote_priv.h"
-#include "fs/core/open/census.h"
+#include "fs/core/open/cluster_open_files.h"
 
 #include "base/clock.h"
 #include "client/connection/dial.h"
 #include "client/connection/results.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "fs/core/store/backend_snapshot.h"
 
-#include "secret/guard.h"
+#include "secret/credentials.h"
 
 #include <poll.h>
 #include <stdio.h>

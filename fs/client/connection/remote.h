@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_REMOTE_H
 #define TOYSTORE_FS_REMOTE_H
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 #include "base/base.h"
 

@@ -7,7 +7,7 @@
 #include "client/connection/remote_priv.h"
 
 #include "base/clock.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "fs/core/store/fs_types.h"
 
 #include <linux/sockios.h>

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CLIENT_CHUNK_ORIGINS_H
 #define TOYSTORE_FS_CLIENT_CHUNK_ORIGINS_H
 
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 #include "wire/types.h"
 
 typedef void chunk_origin_fn(void *arg, struct op_id file);

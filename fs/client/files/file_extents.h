@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CLIENT_FILE_EXTENTS_H
 #define TOYSTORE_FS_CLIENT_FILE_EXTENTS_H
 
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 #include "vfs/vfs_extents.h"
 
 /* Finds the first data at or after `offset`. Returns 1, 0 if only a hole follows, or an error. */

@@ -3,7 +3,7 @@
 
 #include "fs/core/chunks/file_record.h"
 #include "client/files/lookup.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/key.h"
 #include "vfs/vfs_fingerprint.h"

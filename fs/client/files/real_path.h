@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CLIENT_REAL_PATH_H
 #define TOYSTORE_FS_CLIENT_REAL_PATH_H
 
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 
 /* Follows the symbolic links and ".." before the last component of `path`. The directories need not
  * exist. Returns 0, -ENOENT for a link that is absolute or loops, or the error of a failed read,

@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "client/client.h"
 #include "client/losses/loss_record.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -4,8 +4,8 @@
 
 #include "client/losses/loss_pending.h"
 #include "client/losses/loss_record.h"
-#include "client/spill.h"
-#include "client/files/store_io.h"
+#include "client/spill_file.h"
+#include "client/files/blocking_store_io.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  * looks exactly like a deletion. Until a loss is acknowledged, it therefore stops each copy that
  * would remove a name that the loss may have taken (loss_match.h). A loss without paths may also
  * have set any file back, so it stops every copy. After the acknowledgement a copy runs, but keeps
- * such names (backup/write/kept_paths.h, mirror/send/send_kept.h).
+ * such names (backup/write/lost_path_retention.h, mirror/send/lost_file_retention.h).
  *
  * The checks return EXIT_DONE, or print the reason and return EXIT_NO, or EXIT_NO_QUORUM if they
  * cannot tell. `copy` is "mirror" or "backup". */

@@ -1,7 +1,7 @@
 /* Matches the paths of a data loss with those that a copy would remove; see loss_match.h. */
 #include "client/losses/loss_match.h"
 
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "tree/paths.h"
 #include "rules/key.h"
 

@@ -1,5 +1,5 @@
 /* loss_match: decides whether a name that a copy is about to remove may have been lost, and not
- * deleted. The names are in the scratch space of the process (spill.h).
+ * deleted. The names are in the scratch space of the process (spill_file.h).
  *
  * A loss lists each path as it was when the loss was found. The copy may have the same file under
  * an earlier name, and its directory may have been renamed since. A listed path therefore clears a
@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_CLIENT_LOSS_MATCH_H
 #define TOYSTORE_FS_CLIENT_LOSS_MATCH_H
 
-#include "base/scratch.h"
+#include "base/scratch_file.h"
 #include "rules/loss_list.h"
 
 /* The paths that a mirror or incremental backup would remove. Set `directory`; zero the rest. */

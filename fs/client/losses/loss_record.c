@@ -2,8 +2,8 @@
  * after a conflict. */
 #include "client/losses/loss_record.h"
 
-#include "client/settings/setting.h"
-#include "embed/loss_spool.h"
+#include "client/settings/setting_update.h"
+#include "embed/data_loss_spool.h"
 #include "wire/types.h"
 
 #include <stdlib.h>

@@ -6,13 +6,13 @@
 #include "client/files/file_extents.h"
 #include "client/losses/loss_pending.h"
 #include "client/losses/loss_record.h"
-#include "client/waiting.h"
-#include "rules/reported_ids.h"
+#include "client/wait_messages.h"
+#include "rules/reported_lost_files.h"
 #include "fs/core/store/keys.h"
 #include "rules/lost_parts.h"
-#include "rules/torn.h"
+#include "rules/torn_files.h"
 #include "vfs/vfs_install.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* lost_files: decides whether a file is unreadable because of a loss that an administrator has
  * acknowledged (protocol/losses.md#acknowledged-losses). A backup or mirror then goes on without
- * that file, as it does without a version that a power cut has torn (rules/torn.h).
+ * that file, as it does without a version that a power cut has torn (rules/torn_files.h).
  *
  * That takes positive evidence from the cluster's lists. A file that is unreadable for any other
  * reason, or of which nothing can be found out, still fails the copy. */
@@ -8,16 +8,17 @@
 #define TOYSTORE_FS_CLIENT_LOST_FILES_H
 
 #include "client/client.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 
 struct lost_files {
     struct store_client *client;
     /* Ids of chunks, pages and records acknowledged as lost (rules/lost_parts.h). */
     struct buf parts;
-    /* Ids of the files reported as lost (rules/reported_ids.h); empty while any loss is
+    /* Ids of the files reported as lost (rules/reported_lost_files.h); empty while any loss is
      * unacknowledged. */
     struct buf files;
-    struct buf torn; /* sorted ids of new files that a power cut left incomplete (rules/torn.h) */
+    struct buf
+        torn; /* sorted ids of new files that a power cut left incomplete (rules/torn_files.h) */
 };
 
 /* Reads the cluster's lists of lost data, once no node is searching for torn files. No call may be

@@ -1,7 +1,7 @@
 /* Access to the files of a scanned tree; see scanned_tree.h. */
 #include "client/scan/scanned_tree.h"
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "fs/core/store/keys.h"
 #include "vfs/bucket_settings.h"
 

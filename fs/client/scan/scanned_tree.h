@@ -2,24 +2,24 @@
  * files, and the table (tree/tree.h) that scanned_tree_scan() fills in spill_space().
  *
  * The functions of this directory return only if they have succeeded, unless they say otherwise;
- * see client/run_end.h. The caller calls run_watch_spill() first. */
+ * see client/fatal_exit.h. The caller calls run_watch_spill() first. */
 #ifndef TOYSTORE_FS_CLIENT_SCAN_SCANNED_TREE_H
 #define TOYSTORE_FS_CLIENT_SCAN_SCANNED_TREE_H
 
 #include "base/scratch_map.h"
 #include "client/losses/lost_files.h"
-#include "client/overlay/overlay.h"
-#include "client/run_end.h"
-#include "client/scan/node_cache.h"
-#include "client/spill.h"
+#include "client/overlay/mirror_overlay.h"
+#include "client/fatal_exit.h"
+#include "client/scan/directory_node_cache.h"
+#include "client/spill_file.h"
 #include "client/walks/walk.h"
-#include "tree/scratch_buf.h"
-#include "vfs/vfs_snapshots.h"
+#include "tree/scratch_file_buffer.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 /* How to handle a file that cannot be read although the cluster answers. */
 enum scanned_tree_damage {
     DAMAGE_STOPS,
-    /* Exit, even if a comparison could count the file as different (ranges.h). */
+    /* Exit, even if a comparison could count the file as different (range_comparison.h). */
     DAMAGE_STOPS_COMPARISON,
     /* Exit, and have the owner release the snapshot, or later runs would fail too. */
     DAMAGE_RELEASES,
@@ -83,9 +83,9 @@ struct tree_entry scanned_entry_of(const struct stat *attr, struct vfs_identity 
 
 /* ---- paths for the vfs ----
  *
- * These may block to look directories up again (node_cache.h). They follow no symbolic link, and
- * stop the run if another file has replaced a directory. The last NODE_CACHE_RESULTS results are
- * valid. */
+ * These may block to look directories up again (directory_node_cache.h). They follow no symbolic
+ * link, and stop the run if another file has replaced a directory. The last NODE_CACHE_RESULTS
+ * results are valid. */
 
 /* Returns the vfs node of `entry`, which is a directory or the tree's root. */
 struct vfs_node *scanned_tree_node(struct scanned_tree *scanned, uint32_t entry);

@@ -5,7 +5,7 @@
 #define TOYSTORE_FS_CLIENT_CHANGE_LOG_H
 
 #include "client/connection/remote.h"
-#include "rules/admin_list.h"
+#include "rules/admin_change_log.h"
 
 struct logged_change {
     const char *topic;

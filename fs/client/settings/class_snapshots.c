@@ -4,7 +4,7 @@
 #include "client/settings/class_snapshots.h"
 
 #include "client/walks/walk.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,10 @@
 /* toystore class DIR --snapshots: turns automatic snapshots on or off for a tree. The setting is
- * stored in each directory, where it is read when a file is created (vfs/vfs_snapshots.h). */
+ * stored in each directory, where it is read when a file is created (vfs/vfs_snapshot_exclusion.h).
+ */
 #ifndef TOYSTORE_FS_CLIENT_CLASS_SNAPSHOTS_H
 #define TOYSTORE_FS_CLIENT_CLASS_SNAPSHOTS_H
 
-#include "fs/core/classes/class_list.h"
+#include "fs/core/classes/storage_class_list.h"
 #include "client/client.h"
 
 /* Applies the snapshot `setting` of a storage class to `directory` and to those below it, except

@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_CLIENT_MIRROR_SOURCES_H
 
 #include "client/client.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 
 /* Stores the path of a mirror's source in the cluster. Ignores errors: it only saves a search. */
 void mirror_source_record(struct store_client *client, const char *directory);

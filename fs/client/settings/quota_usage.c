@@ -1,7 +1,7 @@
 /* The usage of a quota; see quota_usage.h. */
 #include "client/settings/quota_usage.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "client/connection/cluster_version.h"
 
 #include <stdio.h>

@@ -2,11 +2,11 @@
 #include "client/settings/quotas.h"
 
 #include "client/connection/cluster_version.h"
-#include "client/files/directory.h"
+#include "client/files/directory_identity.h"
 #include "client/settings/quota_usage.h"
-#include "client/settings/setting.h"
+#include "client/settings/setting_update.h"
 #include "client/size.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "rules/key.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* snapshot_settings: see snapshot_settings.h. The record is changed by a conditional put from here,
  * so that this also works through a node of protocol version 4. */
 #include "client/settings/snapshot_settings.h"
-#include "client/settings/setting.h"
+#include "client/settings/setting_update.h"
 
 #include "client/settings/snapshots.h"
 #include "rules/key.h"

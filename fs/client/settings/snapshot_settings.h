@@ -6,7 +6,7 @@
 #include "client/client.h"
 #include "client/settings/change_log.h"
 #include "client/connection/cluster_version.h"
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 
 struct purge_info_list;
 

@@ -6,7 +6,7 @@
 #include "client/settings/snapshots.h"
 
 #include "client/settings/snapshot_settings.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 #include "rules/delegation.h"

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLIENT_SNAPSHOTS_H
 
 #include "client/client.h"
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 
 struct snapshots_report;
 

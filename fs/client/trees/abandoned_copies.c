@@ -1,8 +1,8 @@
 /* Cleans up after `cp` processes that have died, which no longer renew their heartbeat. */
 #include "client/trees/copy_tree.h"
 
-#include "client/files/trash_reading.h"
-#include "client/waiting.h"
+#include "client/files/trash_list_reader.h"
+#include "client/wait_messages.h"
 #include "tree/trash_job.h"
 
 #include <stdlib.h>

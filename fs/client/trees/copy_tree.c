@@ -1,17 +1,17 @@
 /* Copies a tree; see copy_tree.h. The first failure ends the copy. */
 #include "client/trees/copy_tree.h"
 
-#include "client/walks/census.h"
+#include "client/walks/missed_file_check.h"
 #include "client/connection/cluster_version.h"
 #include "client/interrupt.h"
 #include "client/files/lookup.h"
-#include "client/settings/omissions.h"
+#include "client/settings/snapshot_omissions.h"
 #include "client/progress.h"
 #include "client/settings/snapshots.h"
-#include "client/spill.h"
-#include "client/files/store_io.h"
+#include "client/spill_file.h"
+#include "client/files/blocking_store_io.h"
 #include "client/trees/mirror_overlap.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "tree/copy.h"
 
 #include <stdlib.h>

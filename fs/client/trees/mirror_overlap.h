@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CLIENT_TREES_MIRROR_OVERLAP_H
 #define TOYSTORE_FS_CLIENT_TREES_MIRROR_OVERLAP_H
 
-#include "client/overlay/receivers.h"
+#include "client/overlay/mirror_targets.h"
 
 bool mirror_is_at_or_above(const char *path, uint32_t hash);
 /* Returns true if the mirror directory whose path has this `hash` is at or below `path`. Searches

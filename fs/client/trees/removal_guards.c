@@ -3,10 +3,10 @@
 
 #include "client/settings/snapshot_settings.h"
 #include "client/trees/mirror_overlap.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "client/walks/walk.h"
 #include "fs/core/store/keys.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_trash.h"
 

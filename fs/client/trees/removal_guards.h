@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_CLIENT_TREES_REMOVAL_GUARDS_H
 #define TOYSTORE_FS_CLIENT_TREES_REMOVAL_GUARDS_H
 
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 
 /* Refuses to remove a tree that contains a mirror's directory, or lies inside a mirror's target.
  * `path` has no symbolic links. */

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLIENT_TREES_REMOVE_TREE_H
 
 #include "client/client.h"
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 
 struct tree_removal {
     const char *path; /* the tree to remove, as a normalized key */

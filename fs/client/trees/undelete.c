@@ -4,8 +4,8 @@
  * of its unfinished directories: after any interruption, a run with --missing does the rest. */
 #include "client/trees/undelete_priv.h"
 
-#include "client/settings/omissions.h"
-#include "client/spill.h"
+#include "client/settings/snapshot_omissions.h"
+#include "client/spill_file.h"
 #include "client/trees/mirror_overlap.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLIENT_TREES_UNDELETE_H
 
 #include "client/client.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 #include "tree/clone.h"
 #include "wire/reports.h"
 

@@ -9,7 +9,7 @@
 #include "client/trees/undelete.h"
 
 #include "client/settings/snapshot_settings.h"
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "client/trees/undelete_source.h"
 #include "client/walks/walk.h"
 

@@ -8,9 +8,9 @@
 #include "client/trees/undelete_priv.h"
 
 #include "rules/key.h"
-#include "tree/directory_settings.h"
+#include "tree/quota_and_class_removal.h"
 #include "vfs/bucket_settings.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 

@@ -7,9 +7,9 @@
  * that completes it. */
 #include "client/trees/undelete.h"
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "client/progress.h"
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "client/trees/undelete_source.h"
 #include "client/walks/walk.h"
 

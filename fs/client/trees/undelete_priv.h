@@ -2,8 +2,8 @@
 #ifndef TOYSTORE_FS_CLIENT_TREES_UNDELETE_PRIV_H
 #define TOYSTORE_FS_CLIENT_TREES_UNDELETE_PRIV_H
 
-#include "base/sorter.h"
-#include "client/settings/classes.h"
+#include "base/external_sorter.h"
+#include "client/settings/storage_classes.h"
 #include "client/interrupt.h"
 #include "client/progress.h"
 #include "client/settings/quotas.h"

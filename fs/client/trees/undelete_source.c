@@ -3,7 +3,7 @@
 
 #include "client/settings/snapshot_settings.h"
 #include "client/settings/snapshots.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "fs/core/store/fs_priv.h"
 #include "rules/delegation.h"
 #include "tree/trash_list.h"

@@ -2,12 +2,13 @@
  *
  * Normally that is the path in that snapshot. If `toystore rm -r` has taken the snapshot to remove
  * the path, and the tree has changed until its removal, it is the tree in the trash snapshot
- * (rules/history_trash.h). A path that was deleted in between stays with the first snapshot. */
+ * (rules/trash_snapshot_holds.h). A path that was deleted in between stays with the first snapshot.
+ */
 #ifndef TOYSTORE_FS_CLIENT_TREES_UNDELETE_SOURCE_H
 #define TOYSTORE_FS_CLIENT_TREES_UNDELETE_SOURCE_H
 
-#include "client/files/store_io.h"
-#include "rules/history_settings.h"
+#include "client/files/blocking_store_io.h"
+#include "rules/snapshot_settings.h"
 
 struct undelete_source {
     uint64_t time_us; /* time of the snapshot that is read */

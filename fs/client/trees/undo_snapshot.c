@@ -3,7 +3,7 @@
 
 #include "client/settings/snapshot_settings.h"
 #include "client/settings/snapshots.h"
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "fs/core/store/snapshot.h"
 #include "tree/trash_snapshot.h"
 

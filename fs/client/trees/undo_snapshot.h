@@ -7,7 +7,7 @@
 #define TOYSTORE_FS_CLIENT_TREES_UNDO_SNAPSHOT_H
 
 #include "client/client.h"
-#include "rules/history_settings.h"
+#include "rules/snapshot_settings.h"
 
 struct undo_snapshot {
     uint64_t time_us;  /* the snapshot's time; 0 if the removal goes ahead without an undo */
@@ -17,8 +17,8 @@ struct undo_snapshot {
 };
 
 /* Takes and keeps the snapshot for the removal of `path`, or waives it. Unless `trash_id` is 0,
- * the tree that gets this id is then due for a trash snapshot (rules/history_trash.h). Returns an
- * exit status; a failure, which it prints, means that the connection is lost. */
+ * the tree that gets this id is then due for a trash snapshot (rules/trash_snapshot_holds.h).
+ * Returns an exit status; a failure, which it prints, means that the connection is lost. */
 int undo_snapshot_take(struct store_client *client, const char *path, uint64_t trash_id,
                        struct undo_snapshot *ret);
 /* Releases the undo snapshot of a removal that has changed nothing. If this fails, the snapshot

@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_CLIENT_DIRECTORY_QUEUE_H
 
 #include "base/fifo.h"
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 #include "io/temporary_file.h"
 
 /* A FIFO of directories that overflows into a temporary file. It must not be moved. */

@@ -3,7 +3,7 @@
 
 #include "client/walks/directory_queue.h"
 #include "fs/core/store/keys.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "wire/messages.h"
 
 #include <stdlib.h>

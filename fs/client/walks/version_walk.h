@@ -4,8 +4,8 @@
 #ifndef TOYSTORE_FS_CLIENT_VERSION_WALK_H
 #define TOYSTORE_FS_CLIENT_VERSION_WALK_H
 
-#include "client/files/store_io.h"
-#include "vfs/versions/upkeep.h"
+#include "client/files/blocking_store_io.h"
+#include "vfs/versions/repair_helpers.h"
 
 struct version_walk {
     struct store_io *io;

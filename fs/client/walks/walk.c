@@ -1,8 +1,8 @@
 /* Blocking walks over a tree; see walk.h. */
 #include "client/walks/walk.h"
 
-#include "client/overlay/overlay.h"
-#include "vfs/vfs_snapshots.h"
+#include "client/overlay/mirror_overlay.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 static void walk_wake(void *arg)
 {

@@ -12,7 +12,7 @@
 #ifndef TOYSTORE_FS_CLIENT_WALK_H
 #define TOYSTORE_FS_CLIENT_WALK_H
 
-#include "client/files/store_io.h"
+#include "client/files/blocking_store_io.h"
 #include "tree/walker.h"
 
 /* A blocking walk over a directory tree. It must not be moved. */

@@ -71,7 +71,7 @@ struct event {
     bool had_other_name; /* true if the file that is now at this key had another name before */
     bool linked; /* true if the file that is now at this key still has another name (a hard link) */
     /* True if no notification caused the event: it re-reads the name of a watched file to find
-     * missed changes (watched.c). Such an event concerns only that file, and is in no map. */
+     * missed changes (watched_files.c). Such an event concerns only that file, and is in no map. */
     bool check;
     bool survives; /* true if a watched file has lost this name, but has other hard links */
     /* key of a remaining hard link of the watched file; owned; NULL: none is known */
@@ -115,7 +115,8 @@ struct change_feed {
     struct toystore_op session; /* this mount's session; the kernel reports its changes itself */
     bool full;                  /* true if the event queue is full, and that has been logged */
 
-    /* Handover state (gap.h). Both maps lead from a directory's key prefix to its listing. */
+    /* Handover state (handover_catch_up.h). Both maps lead from a directory's key prefix to its
+     * listing. */
     int64_t paused_ns; /* wall time at which a handover paused the feed; 0: it is not paused */
     /* listings of the watched directories, to pass to the next process in a handover */
     struct map baselines;
@@ -156,7 +157,7 @@ uint32_t events_wanted(const struct change_feed *feed, struct slice key,
 void follow_name(struct change_feed *feed, struct slice key);
 void subscribe_free(struct change_feed *feed);
 
-/* ---- watched.c ---- */
+/* ---- watched_files.c ---- */
 struct watched_file *watched_get(const struct change_feed *feed, const struct toystore_op *file);
 /* Registers the inode as watched for the inotify `events`: finds or creates its entry in
  * feed->files, marks the entry `present`, and returns it. The entry holds the inode. */
@@ -170,7 +171,7 @@ void watched_move(struct change_feed *feed, struct watched_file *watched, struct
  * is now followed. Other files stay queued. */
 void watched_check(struct change_feed *feed);
 
-/* ---- classify.c ---- */
+/* ---- classify_change.c ---- */
 /* Queues a notified change of `key`, whose previous state was `was`. A later read decides whether
  * another mount made it. */
 void event_enqueue(struct change_feed *feed, struct slice key, uint64_t time_us,
@@ -186,7 +187,7 @@ void reported_remember(struct change_feed *feed, const struct event *event);
 void events_resume(struct change_feed *feed);
 void classify_free(struct change_feed *feed);
 
-/* ---- gap.c ---- */
+/* ---- handover_catch_up.c ---- */
 /* Queues the changes that a newly followed directory has had during a handover. Returns false if
  * the directory must still be listed for recent changes. */
 bool gap_catch_up(struct change_feed *feed, struct slice directory);

@@ -8,20 +8,20 @@
  * record before a cleanup can, and every stat would read all the names in doubt.
  *
  * The usual case, the unlink of a closed file's only name, starts in BATCH, which makes the
- * tombstones of many files durable together (chunks/name_sync.h). It then checks the name, and
- * deletes the record that the unlink has read. That record may be out of date, but the delete is
- * conditional. After a conflict the cleanup reads it again and waits for no batch, or a writer on
- * another mount would win every time.
+ * tombstones of many files durable together (chunks/unlink_sync_batch.h). It then checks the name,
+ * and deletes the record that the unlink has read. That record may be out of date, but the delete
+ * is conditional. After a conflict the cleanup reads it again and waits for no batch, or a writer
+ * on another mount would win every time.
  *
- * A cleanup that fails leaves its names in the notes of the process (store/leftovers.h). */
-#include "fs/core/chunks/last_version.h"
+ * A cleanup that fails leaves its names in the notes of the process (store/pending_cleanups.h). */
+#include "fs/core/chunks/deleted_record_copy.h"
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/chunks/record_pieces.h"
+#include "fs/core/chunks/record_chunk_refs.h"
 #include "fs/core/chunks/segments.h"
 #include "fs/core/store/delegation.h"
-#include "fs/core/store/leftovers.h"
+#include "fs/core/store/pending_cleanups.h"
 
 #include <stdlib.h>
 

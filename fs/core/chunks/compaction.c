@@ -8,7 +8,7 @@
  *   DISCARD  after a failure, deletes the copies, in case they have filled a disk */
 #include "fs/core/chunks/compaction_plan.h"
 #include "fs/core/chunks/firm.h"
-#include "fs/core/chunks/held_pieces.h"
+#include "fs/core/chunks/extent_fetch.h"
 #include "fs/core/chunks/reclaim.h"
 
 #include <stdlib.h>

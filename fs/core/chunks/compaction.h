@@ -12,7 +12,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_COMPACTION_H
 #define TOYSTORE_FS_CHUNKS_COMPACTION_H
 
-#include "fs/core/chunks/map_merge.h"
+#include "fs/core/chunks/extent_map_merge.h"
 
 /* The copies made for one publication. They are reused if it is repeated after a conflict. */
 struct compaction;

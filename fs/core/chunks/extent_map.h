@@ -2,9 +2,9 @@
  * stored pages, and a *top layer* of newer extents that override the pages.
  *
  * A change goes into the top layer or the list of holes, and needs no page. A publication merges
- * both into the pages from time to time (chunks/map_merge.h). A copy of a map shares the pages.
- * Pages are loaded on demand: a function with a `hold` parameter adds those that it lacks to the
- * hold, unless that is NULL (chunks/page_cache.h). */
+ * both into the pages from time to time (chunks/extent_map_merge.h). A copy of a map shares the
+ * pages. Pages are loaded on demand: a function with a `hold` parameter adds those that it lacks to
+ * the hold, unless that is NULL (chunks/extent_page_cache.h). */
 #ifndef TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 #define TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 
@@ -114,7 +114,7 @@ bool extent_map_is_durable(const struct extent_map *map);
 void extent_map_pages_synced(struct extent_map *map);
 void extent_map_synced(struct extent_map *map);
 /* Pins the cached leaf pages of a map with a flat page list, for as long as the map refers to them.
- * The state of a handover to an older release must contain them (chunks/extent_state.h). */
+ * The state of a handover to an older release must contain them (chunks/extent_map_handover.h). */
 void extent_map_keep_pages(struct extent_map *map);
 
 #endif

@@ -1,7 +1,7 @@
 /* extents: pieces of segments at offsets. */
 #include "fs/core/chunks/extents.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 
 #include <stdlib.h>
 

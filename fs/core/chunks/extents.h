@@ -42,7 +42,7 @@ struct segment {
     bool rewrites;        /* it replaces stored data: see STORE_REWRITES */
     bool synced;          /* an fsync has covered it */
     bool listed;          /* while segments are being listed, each once */
-    bool packed;          /* it waits for that, with others (content/pack.h) */
+    bool packed;          /* it waits for that, with others (content/pack_small_writes.h) */
     bool page;            /* a page of extents, not a chunk of bytes */
     bool named;           /* in a file record that was put, or may have been; or read from one */
     struct list *unnamed; /* where it goes instead of being freed, having been sent and not named */

@@ -2,8 +2,8 @@
 #include "fs/core/chunks/file_record.h"
 
 #include "base/byte_order.h"
-#include "fs/core/store/encode.h"
-#include "wire/file_names.h"
+#include "fs/core/store/op_id_encoding.h"
+#include "wire/hard_link_list.h"
 
 #include <stdlib.h>
 

@@ -9,7 +9,7 @@
  * Enters from requests/fsync.c, content/publish_record.c, rename/file.c; leaves to
  * store/submit.c. */
 #include "fs/core/chunks/firm.h"
-#include "fs/core/chunks/page_walk.h"
+#include "fs/core/chunks/extent_page_walk.h"
 #include "fs/core/chunks/record_load.h"
 #include "fs/core/chunks/segments.h"
 

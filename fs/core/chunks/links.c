@@ -26,7 +26,7 @@
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/store/leftovers.h"
+#include "fs/core/store/pending_cleanups.h"
 
 #include <stdlib.h>
 

@@ -14,7 +14,7 @@
 
 #include "fs/core/store/fs_priv.h"
 
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 enum {
     /* After links_mark_in_doubt() or links_add(), the name must be deleted within half of this
@@ -77,9 +77,9 @@ struct links_version;
 void links_prepare_unlink(struct fs *fs, const struct seen *file, struct slice key,
                           struct links_version *ret_read, links_done_fn *done, void *arg);
 /* Seals the file record, by putting it with FLAG_CLOSING. From then on, no write is published
- * unless the file's entries have been put again (content/publish_renew.c). So a delete of an entry
- * that was read before this call succeeds only if the file is unchanged. -ECANCELED: the record
- * no longer has the version `file->record_op`. */
+ * unless the file's entries have been put again (content/publish_sealed_record.c). So a delete of
+ * an entry that was read before this call succeeds only if the file is unchanged. -ECANCELED: the
+ * record no longer has the version `file->record_op`. */
 void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, void *arg);
 
 /* Cleans up a file record after the removal of the name `key`. An empty key means that some name
@@ -91,7 +91,7 @@ void links_settle(struct fs *fs, const struct toystore_op *file, struct slice ke
 /* Cleans up after an unlink, like links_settle(), with the `read` of links_prepare_unlink(), which
  * it may take over and zero. `tombstone` is the version that has replaced the name, or none if that
  * is unknown. For the only name of a file that is not open here, the cleanup starts from these, and
- * shares its SYNC with those of other files (chunks/name_sync.h). */
+ * shares its SYNC with those of other files (chunks/unlink_sync_batch.h). */
 void links_settle_unlink(struct fs *fs, const struct toystore_op *file, struct slice key,
                          struct toystore_op tombstone, struct links_version *read);
 /* Deletes an unreadable file record (seen_lost()) after one of its names was removed. The other

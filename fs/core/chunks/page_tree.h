@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_PAGE_TREE_H
 #define TOYSTORE_FS_CHUNKS_PAGE_TREE_H
 
-#include "fs/core/chunks/page_cache.h"
+#include "fs/core/chunks/extent_page_cache.h"
 
 /* The in-memory root of a B-tree of extents or of chunk usage. A zeroed tree is empty. */
 struct page_tree {
@@ -29,7 +29,7 @@ void page_tree_set(struct page_tree *tree, enum file_tree kind, unsigned height,
 size_t page_tree_page_count(const struct page_tree *tree);
 struct file_page page_tree_page(const struct page_tree *tree, size_t index);
 
-/* ---- lookups. Each takes a hold, which may be NULL (chunks/page_cache.h). ---- */
+/* ---- lookups. Each takes a hold, which may be NULL (chunks/extent_page_cache.h). ---- */
 
 enum find_result {
     FIND_NOTHING,

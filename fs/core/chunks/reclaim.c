@@ -3,8 +3,8 @@
  * A file record is replaced and deleted by conditional, exclusive puts alone: there are no siblings
  * of it, a version that was replaced never comes back, and whoever still works on it is told
  * CONFLICT. So once such a put was answered OK, what the old version named and the new one does not
- * is garbage. It is deleted a few seconds later, unless an open file keeps it (reclaim_readers.c),
- * and not before this mount's own open files have let go of it.
+ * is garbage. It is deleted a few seconds later, unless an open file keeps it
+ * (reclaim_open_file_check.c), and not before this mount's own open files have let go of it.
  *
  * A power loss may bring a version back that was replaced by one that was not durable yet. So what
  * has replaced it is made durable first, with its pieces, and then looked at: had it been lost
@@ -14,11 +14,11 @@
  * Remains wait in a heap until they are due, and then in a queue for their next request, so no
  * event walks the whole backlog. One SYNC serves many files. If deletion falls behind, the calls
  * that make garbage are delayed (reclaim_throttle.h). If that does not help, because requests hang
- * or fail, remains beyond RECLAIM_OVERDUE_MAX become notes (store/leftovers.h).
+ * or fail, remains beyond RECLAIM_OVERDUE_MAX become notes (store/pending_cleanups.h).
  *
  * Enters from content/publish_record.c (a record was replaced) and chunks/burial.c (it was
  * deleted); leaves to store/submit.c. */
-#include "fs/core/chunks/extent_state.h"
+#include "fs/core/chunks/extent_map_handover.h"
 #include "fs/core/chunks/reclaim_priv.h"
 
 #include <stdlib.h>
@@ -239,7 +239,8 @@ void reclaim_run(struct fs *fs)
     }
     if (backlog == NULL || list_empty(&backlog->unnamed))
         waitq_wake(&fs->chunks->unnamed_waiters, 0);
-    if (fs->chunks->finished && fs->chunks->link_cleanups == 0 && list_empty(&fs->chunks->garbage)) {
+    if (fs->chunks->finished && fs->chunks->link_cleanups == 0 &&
+        list_empty(&fs->chunks->garbage)) {
         void (*done)(void *arg) = fs->chunks->finished;
         fs->chunks->finished = NULL;
         done(fs->chunks->arg);

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_H
 
-#include "fs/core/chunks/piece_list.h"
+#include "fs/core/chunks/chunk_id_list.h"
 
 /* A version of a file record, and the version that has replaced it. */
 struct replaced_record {
@@ -52,8 +52,8 @@ void reclaim_collect(struct fs *fs, const struct garbage_item *item, waitq_fn *d
 void reclaim_note_all(struct fs *fs);
 /* While reclamation is held, it starts no request. */
 void reclaim_hold(struct fs *fs, bool is_held);
-/* Passes the chunks that wait for their deletion in the state of a handover (store/state_io.h).
- * Reclamation must be held, and have no request in flight. */
+/* Passes the chunks that wait for their deletion in the state of a handover
+ * (store/handover_serialization.h). Reclamation must be held, and have no request in flight. */
 struct state_io;
 void reclaim_state(struct state_io *io, struct fs *fs);
 void reclaim_free(struct fs *fs);

@@ -1,5 +1,6 @@
 /* reclaim_priv: the queues of *garbage*: chunks and pages of replaced file versions that wait for
- * deletion. reclaim.c has the rules. The *census* (open/census.h) reads which files are open. */
+ * deletion. reclaim.c has the rules. The *census* (open/cluster_open_files.h) reads which files are
+ * open. */
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_PRIV_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_PRIV_H
 
@@ -7,7 +8,7 @@
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/reclaim_throttle.h"
 #include "fs/core/chunks/segments.h"
-#include "fs/core/open/census.h"
+#include "fs/core/open/cluster_open_files.h"
 
 #include "base/heap.h"
 
@@ -128,12 +129,12 @@ void remains_free_piece(struct piece *piece);
 void remains_add_piece(struct remains *remains, struct leftover_piece name);
 void remains_note_garbage(const struct remains *remains);
 void remains_forget_garbage(struct remains *remains);
-/* Frees `remains`, and leaves its undeleted chunks and pages to requests/leftover_sweep.c. */
+/* Frees `remains`, and leaves its undeleted chunks and pages to requests/cleanup_retry.c. */
 void remains_free(struct remains *remains);
 /* Saves or restores a file's pending chunk deletions for a handover. None may be in flight. */
 void remains_state(struct state_io *io, struct remains *remains);
 
-/* ---- reclaim_readers.c ---- */
+/* ---- reclaim_open_file_check.c ---- */
 
 /* Returns true if garbage is deleted only after a check of the cluster's open files (the
  * census). */

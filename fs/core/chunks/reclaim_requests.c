@@ -2,12 +2,12 @@
  * version, a read that confirms this version, and a delete for each chunk and page. A failed step
  * is repeated after a pause. */
 #include "fs/core/chunks/file_record.h"
-#include "fs/core/chunks/name_sync.h"
+#include "fs/core/chunks/unlink_sync_batch.h"
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/reclaim_priv.h"
-#include "fs/core/chunks/record_pieces.h"
+#include "fs/core/chunks/record_chunk_refs.h"
 
-#include "rules/result_stamp.h"
+#include "rules/get_result_timestamp.h"
 
 #include <stdlib.h>
 

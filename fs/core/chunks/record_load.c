@@ -2,7 +2,7 @@
  * covers. Its pages are read once to find out, a few at a time, unless the known version has them.
  */
 #include "fs/core/chunks/record_load.h"
-#include "fs/core/chunks/map_merge.h"
+#include "fs/core/chunks/extent_map_merge.h"
 
 #include <stdlib.h>
 

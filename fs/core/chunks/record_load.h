@@ -7,7 +7,7 @@
 #include "fs/core/store/fs_priv.h"
 
 /* Fills the zeroed `map` with the extents and B-tree roots in the file record, without a request.
- * That is enough to list its chunks (chunks/page_walk.h), but not to look up an offset. */
+ * That is enough to list its chunks (chunks/extent_page_walk.h), but not to look up an offset. */
 void record_outline(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
                     struct extent_map *map);
 /* Builds the extent map of a file record in the zeroed `map`. Fetches pages only if the record has

@@ -4,7 +4,7 @@
 #include "fs/core/chunks/segments.h"
 #include "fs/core/chunks/reclaim.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/hash.h"
 #include "rules/key.h"
 #include "rules/put_flags.h"
@@ -167,7 +167,7 @@ bool segment_is_read_randomly(const struct segment *segment)
     return segment->parts >= max_size(PARTS_MIN, segment->size / PART_COST);
 }
 
-/* Pages have their own cache (chunks/page_cache.h). */
+/* Pages have their own cache (chunks/extent_page_cache.h). */
 static void segment_used(struct fs *fs, struct segment *segment)
 {
     struct fs_memory *memory = fs->chunks->memory;

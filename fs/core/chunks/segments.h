@@ -4,11 +4,11 @@
 
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
-#include "fs/core/chunks/name_sync.h"
-#include "fs/core/chunks/piece_list.h"
+#include "fs/core/chunks/unlink_sync_batch.h"
+#include "fs/core/chunks/chunk_id_list.h"
 #include "fs/core/chunks/reclaim_throttle.h"
 #include "fs/core/chunks/transfer_queue.h"
-#include "fs/core/chunks/window.h"
+#include "fs/core/chunks/transfer_window.h"
 #include "fs/core/store/fs_priv.h"
 
 enum { PROGRESS_SLOTS = 64 };
@@ -92,7 +92,7 @@ struct outbox {
     size_t unsent; /* written bytes of the file that are only in memory so far */
     int failed;    /* negative errno of a failed upload, to report to the next caller; 0: none */
 
-    /* Storage class of the file's new chunks (classes/classes.h). */
+    /* Storage class of the file's new chunks (classes/storage_classes.h). */
     struct chunk_class class;
     /* key prefix of the directory whose storage class applies; NULL: the file's parent */
     struct blob *directory;

@@ -2,7 +2,7 @@
  * whose end or probe timer advances the queue. */
 #include "fs/core/chunks/transfer_queue.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "fs/core/chunks/extents.h"
 #include "fs/core/store/fs_priv.h"
 

@@ -11,7 +11,7 @@
 #define TOYSTORE_FS_CHUNKS_TRANSFER_QUEUE_H
 
 #include "base/list.h"
-#include "fs/core/chunks/window.h"
+#include "fs/core/chunks/transfer_window.h"
 
 struct fs;
 

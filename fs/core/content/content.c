@@ -1,10 +1,10 @@
 /* content: the state of an open file: its last known version (the base), the log of unpublished
  * changes, and the view that results from applying the log to the base. */
-#include "fs/core/content/pack.h"
+#include "fs/core/content/pack_small_writes.h"
 #include "fs/core/content/publish.h"
 #include "fs/core/store/xattr_list.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/hash.h"
 
 #include <stdlib.h>

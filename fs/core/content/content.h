@@ -9,9 +9,9 @@
 
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/segments.h"
-#include "fs/core/content/log.h"
-#include "fs/core/identity/identity.h"
-#include "fs/core/open/announcer.h"
+#include "fs/core/content/change_log.h"
+#include "fs/core/identity/inline_file_identity.h"
+#include "fs/core/open/open_file_announcer.h"
 
 /* A version of a file as the store has it. */
 struct published {
@@ -57,7 +57,7 @@ enum content_origin {
     ORIGIN_ABANDONED /* storing the new file has failed; only a further change tries again */
 };
 
-/* Whether the tail segment may be packed when it is full (content/pack.h). */
+/* Whether the tail segment may be packed when it is full (content/pack_small_writes.h). */
 enum packing {
     PACK_TAIL, /* the segment that takes new writes may be repacked in file order once it is full */
     /* part of the current segment is being published, so only the next may be repacked */
@@ -120,7 +120,8 @@ struct content {
     uint64_t tail_end;    /* file offset at which the last write into `tail` ends */
     unsigned tail_pieces; /* number of writes in `tail` that do not continue the previous write */
     enum packing packing;
-    /* bytes in full segments that wait to be repacked in file order (content/pack.h) */
+    /* bytes in full segments that wait to be repacked in file order (content/pack_small_writes.h)
+     */
     size_t packed_bytes;
     struct outbox *outbox;
 
@@ -179,7 +180,7 @@ void content_count_handles(struct content *content, int writers, int readers);
  * deletion. Call it whenever content->base has changed. */
 void content_announce(struct content *content);
 /* Returns true if a mount that deletes this open file may have saved a copy of its last version
- * (chunks/last_version.h). */
+ * (chunks/deleted_record_copy.h). */
 bool content_may_find_last_version(const struct content *content);
 void content_note_read(struct content *content);
 /* Returns true if the fields of the content are consistent with each other. */
@@ -190,7 +191,7 @@ static inline void content_check(const struct content *content)
     assert(!content->fs->face.checks_invariants || content_invariant(content));
 }
 
-/* ---- content/load.c ---- */
+/* ---- content/load_version.c ---- */
 /* Loads the file version `seen` as the content's base, and rebuilds the view. The previous version
  * stays in use until the load is complete. If a load is in progress, only waits for that one. May
  * call `done` before returning. */
@@ -212,7 +213,7 @@ static inline bool content_loading(const struct content *content)
 /* Calls `done` when the file version that is being loaded has loaded, or has failed to. */
 void content_wait_loaded(struct content *content, void (*done)(void *arg, int error), void *arg);
 
-/* ---- content/renew.c ---- */
+/* ---- content/reload_stale_version.c ---- */
 /* The state of a call that reads an open file's extents. Zero it first; free `pages` at the end. */
 struct content_access {
     struct page_hold pages;
@@ -265,7 +266,7 @@ void content_note_changer(struct content *content, uint32_t thread);
 /* Appends a change to the log and applies it to the view. A `time_ns` of 0 means now. */
 void content_change(struct content *content, struct change change);
 /* Bits of `how` in content_write(). WRITE_APPEND writes at the end of the file. A WRITE_AWAITED
- * write is undone if its publication fails (content/log.h). */
+ * write is undone if its publication fails (content/change_log.h). */
 enum { WRITE_APPEND = 1, WRITE_AWAITED = 2 };
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how);
 /* Begins to upload the last writes, if they are large enough for a chunk of their own. */
@@ -353,9 +354,9 @@ void content_publish(struct content *content, void (*done)(void *arg, int error)
 bool content_limit_log(struct content *content, waitq_fn *go, void *arg);
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
-/* A twin number (rules/annex.h) to store in the directory entry when an inline file is promoted to
- * a file record. It is left out if another client has changed the file, so that the entry replaces
- * another version than `over`. */
+/* A twin number (rules/hidden_bucket_dirs.h) to store in the directory entry when an inline file is
+ * promoted to a file record. It is left out if another client has changed the file, so that the
+ * entry replaces another version than `over`. */
 struct promotion_twin {
     uint64_t number;
     struct toystore_op over;
@@ -369,7 +370,7 @@ struct publish_options {
     /* Key of a second name (hard link) for the new file record to list as in doubt; borrowed. May
      * be empty. */
     struct slice further_name;
-    /* twin number (rules/annex.h) to store with a promotion; borrowed; NULL: none */
+    /* twin number (rules/hidden_bucket_dirs.h) to store with a promotion; borrowed; NULL: none */
     struct promotion_twin *twin;
 };
 /* Publishes the logged changes like content_publish(), with `options`. They apply to all puts of

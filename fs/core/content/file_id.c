@@ -1,7 +1,7 @@
 /* file_id: see file_id.h. */
 #include "fs/core/content/file_id.h"
 
-#include "rules/retention.h"
+#include "rules/snapshot_retention.h"
 
 struct toystore_op file_id_successor(struct fs *fs, const struct toystore_op *old)
 {

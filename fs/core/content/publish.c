@@ -5,7 +5,7 @@
  * lists the steps. */
 #include "fs/core/content/publish.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/content/pack.h"
+#include "fs/core/content/pack_small_writes.h"
 
 #include <stdlib.h>
 

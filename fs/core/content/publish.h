@@ -210,7 +210,7 @@ static inline void publish_end_put(struct publication *publication,
     publish_end(publication, error_of(result));
 }
 
-/* content/publish_name.c */
+/* content/publish_dir_entry.c */
 publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
 /* Ends the publication of a file that has lost its name. */
 publish_step_fn publish_end_unlinked;
@@ -224,7 +224,7 @@ bool publish_fail(struct publication *publication, int error);
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
 publish_step_fn publish_chunks, publish_compact;
-/* content/publish_anew.c */
+/* content/publish_reupload_chunks.c */
 publish_step_fn publish_anew;
 /* Returns true if the version that is being replaced uses the chunk. */
 bool publish_names(struct publication *publication, const struct segment *chunk);
@@ -237,7 +237,7 @@ void publish_undo_pages(struct publication *publication);
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
 /* content/publish_sync.c */
 publish_step_fn publish_sync_data, publish_sync_record;
-/* Returns true if the target's record gets FLAG_UNSYNCED (rules/torn.h). */
+/* Returns true if the target's record gets FLAG_UNSYNCED (rules/torn_files.h). */
 bool publish_is_unsynced(const struct publication *publication);
 /* Returns true if the new file record must state whether all its chunks and pages are durable. */
 bool publish_notes_durability(const struct publication *publication);
@@ -245,7 +245,7 @@ bool publish_notes_durability(const struct publication *publication);
 publish_step_fn publish_record, publish_rival;
 /* Returns true if the file record lists the name `key`. */
 bool publish_lists(const struct published *base, struct slice key);
-/* content/publish_renew.c */
+/* content/publish_sealed_record.c */
 publish_step_fn publish_renew;
 /* Returns true if the file record is sealed by a conditional delete, so that the file's directory
  * entries must be put again (RENEW) before the record. */

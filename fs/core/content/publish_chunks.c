@@ -1,7 +1,7 @@
 /* publish_chunks: the publication step for data of a large file that is not in a chunk yet. A
  * little data becomes patches in the file record; more is uploaded as chunks. Also has the step
  * that rewrites sparse chunks (chunks/compaction.h). */
-#include "fs/core/content/pack.h"
+#include "fs/core/content/pack_small_writes.h"
 #include "fs/core/content/publish.h"
 
 /* With more patches, their overhead is no longer small compared with their data. */

@@ -10,15 +10,15 @@
  * keeps it, and the other gets a new FILEID. A rename that is still running looks the same, but
  * its mount would lose the open file under a new FILEID. So a record counts as another file's only
  * if it can take effect there. */
-#include "fs/core/chunks/last_version.h"
+#include "fs/core/chunks/deleted_record_copy.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/file_id.h"
 #include "fs/core/content/publish.h"
-#include "fs/core/entries/look.h"
-#include "fs/core/store/leftovers.h"
+#include "fs/core/entries/dentry_read.h"
+#include "fs/core/store/pending_cleanups.h"
 
-#include "rules/torn.h"
-#include "wire/file_names.h"
+#include "rules/torn_files.h"
+#include "wire/hard_link_list.h"
 
 #include <stdlib.h>
 

@@ -10,14 +10,15 @@
  * look each one up. That passes from version to version, and is established once where it is
  * missing.
  *
- * The first version of a new file is put without a sync, and has FLAG_UNSYNCED (rules/torn.h). An
- * fsync or the next change of its contents syncs its chunks, and removes the flag.
+ * The first version of a new file is put without a sync, and has FLAG_UNSYNCED
+ * (rules/torn_files.h). An fsync or the next change of its contents syncs its chunks, and removes
+ * the flag.
  *
  * This file also finds the outcome of a durable put whose sync has failed. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/content/publish.h"
 #include "rules/content_version.h"
-#include "rules/torn.h"
+#include "rules/torn_files.h"
 
 /* With fewer chunks, looking them up costs about as much as a small write. */
 enum { UNNOTED_CHUNKS_MAX = 16 };

@@ -1,6 +1,6 @@
 /* rename_committed: the names of directory renames that this mount has committed and answered, but
- * whose intent records still exist (rename/finish.c). Other mounts must wait at such a record, or
- * clean it up; this mount knows the entry that will replace it. */
+ * whose intent records still exist (rename/intent_cleanup.c). Other mounts must wait at such a
+ * record, or clean it up; this mount knows the entry that will replace it. */
 #ifndef TOYSTORE_FS_ENTRIES_RENAME_COMMITTED_H
 #define TOYSTORE_FS_ENTRIES_RENAME_COMMITTED_H
 

@@ -4,7 +4,7 @@
  * During such a rename, each name holds an intent record with its old entry and its final entry,
  * flagged so that it is not mistaken for either. A reader that finds one waits briefly. If the
  * record remains because the renaming mount has died, the reader cleans it up. No code above
- * entries/look.c therefore sees an intent record. */
+ * entries/dentry_read.c therefore sees an intent record. */
 #ifndef TOYSTORE_FS_ENTRIES_RENAME_INTENT_H
 #define TOYSTORE_FS_ENTRIES_RENAME_INTENT_H
 

@@ -10,7 +10,7 @@
 
 #include "fs/core/store/fs_priv.h"
 
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 
 #define TRASH_NAME    "trash" /* name of the trash directory in HIDDEN_ROOT */
 #define KEY_TRASH     HIDDEN_ROOT "/" TRASH_NAME

@@ -4,8 +4,8 @@
 
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/content/content_state.h"
-#include "fs/core/inodes/inode_state.h"
+#include "fs/core/content/content_handover.h"
+#include "fs/core/inodes/inode_handover.h"
 #include "fs/core/locks/handover.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/fs.h"

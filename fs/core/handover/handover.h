@@ -11,7 +11,7 @@
 #define TOYSTORE_FS_HANDOVER_HANDOVER_H
 
 #include "fs/core/store/fs_types.h"
-#include "fs/core/store/state_io.h"
+#include "fs/core/store/handover_serialization.h"
 
 /* Begins a handover: starts returning this mount's lock delegations, and takes no new ones. */
 void fs_handover_begin(struct fs *fs);

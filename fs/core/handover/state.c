@@ -1,17 +1,17 @@
 /* state: the inodes and handles of a file system in the state of a handover; see handover.h. Each
- * function here both writes and reads (store/state_io.h).
+ * function here both writes and reads (store/handover_serialization.h).
  *
  * Two inodes can have the same key, prefix, dentry or FILEID, and only one of them is in the index.
  * That choice is passed too. A restored inode counts as expired. */
 #include "fs/core/handover/handover.h"
 
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/content/content_state.h"
-#include "fs/core/inodes/inode_state.h"
+#include "fs/core/content/content_handover.h"
+#include "fs/core/inodes/inode_handover.h"
 #include "fs/core/listing/readdir.h"
 #include "fs/core/locks/handover.h"
 
-#include "base/pool_restore.h"
+#include "base/object_pool_restore.h"
 
 #include <stdlib.h>
 

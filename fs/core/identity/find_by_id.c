@@ -11,7 +11,7 @@
 #include "fs/core/identity/find_by_id.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/entries/rename_intent.h"
-#include "fs/core/identity/identity.h"
+#include "fs/core/identity/inline_file_identity.h"
 
 #include <stdlib.h>
 

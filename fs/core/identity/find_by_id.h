@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_IDENTITY_FIND_BY_ID_H
 #define TOYSTORE_FS_IDENTITY_FIND_BY_ID_H
 
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 
 /* Receives the result of find_by_id(). `key` is a current name and `seen` its entry; both are
  * borrowed. If `key` is empty, the file's remaining names are in link buckets, and `seen` is its

@@ -14,7 +14,7 @@
  * If a step fails, or only a sloppy read shows the directory, the caller goes on. The mount that
  * has removed the directory may be dead, so the check is repeated at growing intervals until it has
  * an answer. By then the entry may have been deleted, so a repeat recreates no empty directory. */
-#include "fs/core/entries/dir_seal.h"
+#include "fs/core/entries/rmdir_seal.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/store/xattr_list.h"

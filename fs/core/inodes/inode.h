@@ -10,7 +10,7 @@
 
 #include "base/slab.h"
 #include "fs/core/content/content.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 
 #include <fcntl.h>
 
@@ -123,7 +123,7 @@ struct inode {
     struct dir_dentry told_at;
     struct path_prefetch way;
     struct found_by found_by;
-    /* true if the inode has or had an inotify or fanotify watch (changes/watched.c) */
+    /* true if the inode has or had an inotify or fanotify watch (changes/watched_files.c) */
     bool watched;
     bool shown;           /* true if the last lookup of the dentry `told_at` returned this inode */
     uint64_t pages;       /* hash of the file version in the kernel's page cache; 0: unknown */
@@ -172,10 +172,10 @@ struct inodes {
     struct map touched;   /* pending updates of directory times, by prefix (dir_times.c) */
     /* running checks that a new entry's parent exists, by key prefix (dir_recreate.c) */
     struct map parents;
-    struct list unsynced; /* recently put names, oldest first (unsynced.c) */
+    struct list unsynced; /* recently put names, oldest first (unsynced_entries.c) */
     size_t unsynced_count;
     struct slab unsynced_slab;
-    struct list second_looks; /* rechecks of removed directories (second_look.c) */
+    struct list second_looks; /* rechecks of removed directories (rmdir_recheck.c) */
     /* true once fs_drain() has begun: failed checks of directories are not repeated */
     bool is_ending;
     /* checks of parent directories that have ended without an answer since fs_drain() */
@@ -287,7 +287,7 @@ static inline bool inode_is_pinned(const struct inode *inode)
  * if `inode` is NULL, returns false and never calls `done`. */
 bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
 
-/* ---- inodes/open_state.c ---- */
+/* ---- inodes/open_file_version.c ---- */
 /* Returns true if the loaded content takes precedence over the store: it has unpublished changes,
  * is being published, or has lost its name. */
 bool inode_has_local_state(const struct inode *inode);
@@ -311,7 +311,7 @@ void inode_published(struct inode *inode);
 /* Sets the ctime of the inode and of its open content, after its names have changed. */
 void inode_names_changed(struct inode *inode, int64_t ctime_ns);
 
-/* ---- inodes/reduced_mode.c ---- */
+/* ---- inodes/mode_from_acl.c ---- */
 
 /* Saves in the inode the mode bits that the ACL of `seen` withholds. Call it before caching `seen`,
  * whose file record may later be dropped from the cache. */
@@ -408,7 +408,8 @@ bool inode_grant_attr(struct inode *inode);
 void attr_grants_revoke(struct fs *fs, uint64_t hash);
 void attr_grants_free(struct fs *fs);
 
-/* ---- inodes/page_diff.c: page copies, so that writeback stores only the changed bytes ---- */
+/* ---- inodes/mmap_writeback_diff.c: page copies, so that writeback stores only the changed bytes
+ * ---- */
 /* Starts keeping copies of the file's pages in the kernel, until the file is closed. Returns true
  * if this call started it; the kernel's present pages are then invalidated. */
 bool page_diff_begin(struct inode *inode);
@@ -476,14 +477,15 @@ void inode_note_freed(struct inode *inode);
 /* Returns true if dropping a dentry with this name could unmount a file system at or below it. */
 bool name_mounted(const struct fs *fs, struct slice name);
 
-/* ---- requests/change.c ---- */
+/* ---- requests/attribute_change.c ---- */
 /* Applies the changes to the inode's file or directory, and takes ownership of the data that they
  * refer to. `by_handle`: they come through an open file, whose close reports failures. `thread` is
  * the caller; 0 if unknown. Errors: -EPERM or -EROFS if the inode cannot be changed. */
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
                   uint32_t thread, void (*done)(void *arg, int error), void *arg);
 
-/* Returns the CLEAR_ bits of a CHANGE_SET (content/log.h) that a change by `caller` requires. */
+/* Returns the CLEAR_ bits of a CHANGE_SET (content/change_log.h) that a change by `caller`
+ * requires. */
 unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller caller);
 
 /* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
@@ -533,7 +535,8 @@ void parents_free(struct fs *fs);
 struct toystore_attributes fresh_attributes(struct inode *parent, mode_t mode,
                                             struct fs_caller caller, struct blob **ret_xattrs);
 
-/* ---- inodes/unsynced.c: names that this mount put recently, for an fsync of their directory
+/* ---- inodes/unsynced_entries.c: names that this mount put recently, for an fsync of their
+ * directory
  * ---- */
 struct firm;
 void unsynced_note(struct fs *fs, struct slice key);
@@ -545,7 +548,7 @@ void unsynced_lost(struct fs *fs, struct slice key);
 void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns);
 void unsynced_free(struct fs *fs);
 
-/* ---- inodes/second_look.c ---- */
+/* ---- inodes/rmdir_recheck.c ---- */
 enum removal_quorum {
     REMOVAL_MAYBE_SLOPPY,
     REMOVAL_STRICT
@@ -559,7 +562,7 @@ void second_looks_free(struct fs *fs);
 /* ---- handles ---- */
 struct dir;
 
-/* The evidence that a handle is a shell redirection; see inodes/compat.h. */
+/* The evidence that a handle is a shell redirection; see inodes/application_compat.h. */
 struct redirection_signs {
     uint64_t program;     /* hash of the opener's program name; 0: unknown, or not needed */
     bool only_inheritors; /* true if every close before the first write came from another thread */

@@ -1,7 +1,7 @@
 /* parent: updates a directory after a change of its entries, and derives the attributes that a new
  * entry inherits from it. */
 #include "fs/core/inodes/inode.h"
-#include "fs/core/inodes/transient.h"
+#include "fs/core/inodes/snapshot_exclusion.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"
 

@@ -2,10 +2,11 @@
  * PATH and those of its files that have siblings, each a directory of these; and with
  * -o conflicts=show they are listed beside their names.
  *
- * Enters from requests/fs.c and listing/readdir.c; leaves to store/submit.c and entries/look.c. */
+ * Enters from requests/fs.c and listing/readdir.c; leaves to store/submit.c and
+ * entries/dentry_read.c. */
 #include "fs/core/listing/conflicts.h"
 #include "fs/core/entries/dir_prefix.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"
 

@@ -3,9 +3,9 @@
  *
  * Enters from mount/fuse/ops.c; leaves to store/submit.c. */
 #include "fs/core/entries/rename_intent.h"
-#include "fs/core/entries/stale_name.h"
+#include "fs/core/entries/stale_dir_name.h"
 #include "fs/core/listing/conflicts.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/listing/file_prefetch.h"
 #include "fs/core/listing/snapshots.h"
 

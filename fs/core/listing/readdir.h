@@ -34,7 +34,7 @@ struct dir {
     bool looked; /* true if the reader has looked up a name in the directory */
 };
 
-/* ---- listing/plus.c: attributes of listed entries ---- */
+/* ---- listing/readdir_plus.c: attributes of listed entries ---- */
 
 /* Returns true if the listing's attributes may still be used: it is less than `ms` old, and this
  * mount has not changed the directory since. */

@@ -3,7 +3,7 @@
  *
  * The list is the JSON of the "moments" report, which nodes of every release send. */
 #include "fs/core/listing/snapshots.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 

@@ -9,7 +9,7 @@
 #define TOYSTORE_FS_LOCKS_HANDOVER_H
 
 #include "fs/core/locks/locks.h"
-#include "fs/core/store/state_io.h"
+#include "fs/core/store/handover_serialization.h"
 
 /* Starts rewriting this mount's lock records for `mode`. LOCKS_PARKED moves the locks to the
  * session `placeholder` for a handover, and requires LOCKS_LISTED and locks_are_settled(). */

@@ -143,7 +143,7 @@ struct file_locks {
     /* processes added to `revalidated`; if that overflows, it is used as a ring */
     size_t revalidated_count;
 
-    /* The current pass (locks/pass.c), and the state that will follow it. */
+    /* The current pass (locks/request_state_machine.c), and the state that will follow it. */
     uint8_t state;
     bool rerun; /* true if new work arrived during the current pass over the requests */
     /* true if the last get or put of the lock record had the deadline LOCK_RELEASE_MS */
@@ -175,7 +175,7 @@ static inline bool lock_time_elapsed(const struct file_locks *locked, uint64_t s
     return fs_now_ns(locked->fs) - since_ns >= (uint64_t)ms * 1000000;
 }
 
-/* ---- locks/pass.c ---- */
+/* ---- locks/request_state_machine.c ---- */
 /* Starts a pass, which decides and answers the file's queued lock requests, if there is work.
  * Otherwise arms the timer and the watch of the lock record, or frees `locked` if it is unused. */
 void lock_pass_run(struct file_locks *locked);
@@ -200,7 +200,7 @@ void locks_submit(struct inode *inode, struct lock_request *request);
 /* Interrupts a waiting request with -EINTR, unless it is already being granted. */
 void locks_interrupt(struct file_locks *locked, struct lock_request *request);
 
-/* ---- locks/decide.c ---- */
+/* ---- locks/grant_decision.c ---- */
 /* Decides whether each queued request is granted, fails or waits, and computes the resulting lock
  * table in locked->next. */
 void lock_decide(struct file_locks *locked);

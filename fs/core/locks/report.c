@@ -3,7 +3,7 @@
 
 #include "fs/core/locks/locks_priv.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "rules/key.h"
 #include "wire/reports.h"
 

@@ -1,23 +1,23 @@
 /* directory: renames a directory, or exchanges two names. This file checks the preconditions, runs
- * the rename (rename/steps.c), and then updates the local inodes.
+ * the rename (rename/intent_steps.c), and then updates the local inodes.
  *
  * A directory's entries keep their keys (entries/dir_prefix.h). A move to another parent takes the
  * cluster-wide rename lock, and checks that the directory is not an ancestor of its new name. */
 #include "fs/core/rename/rename.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/content/content.h"
-#include "fs/core/entries/bucket_guard.h"
-#include "fs/core/entries/bucket_watch.h"
-#include "fs/core/entries/dir_seal.h"
+#include "fs/core/entries/bucket_removal_check.h"
+#include "fs/core/entries/bucket_rename_tracking.h"
+#include "fs/core/entries/rmdir_seal.h"
 #include "fs/core/entries/rename_committed.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 #include "fs/core/entries/trash.h"
-#include "fs/core/inodes/transient.h"
+#include "fs/core/inodes/snapshot_exclusion.h"
 #include "fs/core/entries/dir_prefix.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/requests/promote.h"
+#include "fs/core/requests/promote_inline_file.h"
 #include "fs/core/requests/requests.h"
-#include "fs/core/store/bucket_mark.h"
+#include "fs/core/store/s3_bucket_xattr.h"
 
 #include <stdlib.h>
 
@@ -54,7 +54,7 @@ static void move_check_bucket(struct fs_move *move);    /* keeps versions where 
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
 static void move_prepare(struct fs_move *move);     /* seals the target, or updates file records */
 static void move_begin_watch(struct fs_move *move); /* records a locked bucket's loss of its name */
-static void move_run_steps(struct fs_move *move);   /* rename/steps.c */
+static void move_run_steps(struct fs_move *move);   /* rename/intent_steps.c */
 static void move_update_local_state(struct fs_move *move);
 static void move_end_watch(void *arg, int outcome);
 
@@ -145,8 +145,8 @@ static void move_on_protocol_known(void *arg, bool supported)
 /* ---- reading both names ---- */
 
 /* Reads the entry at `key`. If a committed rename of this mount will leave an entry of `kind`
- * there, uses that entry without waiting. This rename then takes the name over (rename/finish.c),
- * or fails and reads the store on its retry. */
+ * there, uses that entry without waiting. This rename then takes the name over
+ * (rename/intent_cleanup.c), or fails and reads the store on its retry. */
 static void move_read_entry(struct fs_move *move, struct slice key, enum toystore_kind kind,
                             dentry_read_done_fn *done)
 {
@@ -375,7 +375,7 @@ static void move_prepare(struct fs_move *move)
     move_begin_watch(move);
 }
 
-/* ---- buckets with object lock that lose their name (entries/bucket_watch.h) ---- */
+/* ---- buckets with object lock that lose their name (entries/bucket_rename_tracking.h) ---- */
 
 /* Returns the key that a successful rename gives to the target. */
 static struct slice target_destination(const struct fs_move *move)

@@ -1,9 +1,9 @@
 /* file: renames a file by putting its new name and then deleting its old name. Each put is
  * conditional on the version that was read. A crash can leave both names, but never neither.
  *
- * Only the creating session renames an inline file without promoting it (requests/promote.c), and
- * both puts are tied to that session. The old name's tombstone holds a forwarding pointer, for
- * mounts that have the file open.
+ * Only the creating session renames an inline file without promoting it
+ * (requests/promote_inline_file.c), and both puts are tied to that session. The old name's
+ * tombstone holds a forwarding pointer, for mounts that have the file open.
  *
  * A file is made durable before it replaces another, and the new name before the old one is
  * deleted, so that a power cut leaves one of the two. If such a sync fails, a power cut may have
@@ -13,9 +13,9 @@
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/requests/promote.h"
+#include "fs/core/requests/promote_inline_file.h"
 #include "fs/core/requests/requests.h"
 #include "fs/core/store/delegation.h"
 

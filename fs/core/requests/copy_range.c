@@ -8,7 +8,7 @@
  * piece whose link has failed is copied as bytes. The request ends early, between two pieces,
  * rather than run into the kernel's timeout or split a chunk. */
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/classes/classes.h"
+#include "fs/core/classes/storage_classes.h"
 #include "fs/core/requests/requests.h"
 
 #include "rules/key.h"

@@ -3,14 +3,14 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/classes/classes.h"
+#include "fs/core/classes/storage_classes.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/listing/file_prefetch.h"
 #include "fs/core/listing/readdir.h"
 #include "fs/core/locks/locks.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/delegation.h"
-#include "fs/core/store/leftovers.h"
+#include "fs/core/store/pending_cleanups.h"
 
 #include <stdlib.h>
 

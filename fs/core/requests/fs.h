@@ -91,7 +91,7 @@ void fs_readlink(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 /* ---- files: flags are those of open(2) ---- */
 /* A flag of fs_open(), with O_TRUNC: the caller publishes the file once, and checks then whether
  * the file still has its name. The open therefore gives a small file no record
- * (requests/promote.c), which would change its version. */
+ * (requests/promote_inline_file.c), which would change its version. */
 enum { FS_OPEN_WHOLE = 1 << 30 };
 void fs_open(struct fs *fs, uint64_t node, int flags, struct fs_caller caller, fs_done_fn *done,
              void *arg);

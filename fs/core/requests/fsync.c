@@ -7,7 +7,7 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/store/delegation.h"
-#include "rules/torn.h"
+#include "rules/torn_files.h"
 
 #include <stdlib.h>
 

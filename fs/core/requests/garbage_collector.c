@@ -1,14 +1,15 @@
 /* garbage_collector: see garbage_collector.h. A change of the signal starts a listing of the
  * garbage lists, and a listing starts a census. Each census queues the lists that it has made ready
- * for a pass (requests/garbage_pass.h). In memory is only what open files keep, without its chunks.
+ * for a pass (requests/garbage_list_gc.h). In memory is only what open files keep, without its
+ * chunks.
  */
 #include "fs/core/requests/garbage_collector.h"
 
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/open/list_reader.h"
-#include "fs/core/open/signal.h"
+#include "fs/core/open/open_list_scan.h"
+#include "fs/core/open/gc_wakeup.h"
 #include "fs/core/requests/fs.h"
-#include "fs/core/requests/garbage_pass.h"
+#include "fs/core/requests/garbage_list_gc.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_REQUESTS_GARBAGE_COLLECTOR_H
 #define TOYSTORE_FS_REQUESTS_GARBAGE_COLLECTOR_H
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 struct session;
 

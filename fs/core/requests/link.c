@@ -5,11 +5,11 @@
  *
  * A file that was created without a name gets its first name by an exclusive put. */
 #include "fs/core/chunks/links.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
-#include "fs/core/inodes/transient.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/inodes/snapshot_exclusion.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/fs.h"
 

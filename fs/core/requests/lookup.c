@@ -1,10 +1,10 @@
 /* lookup: LOOKUP, which resolves a name to an inode, and FORGET, which drops the kernel's
  * references to an inode. */
 #include "fs/core/entries/rename_committed.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 #include "fs/core/inodes/trash_check.h"
 #include "fs/core/listing/conflicts.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/listing/snapshots.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/requests.h"

@@ -9,11 +9,11 @@
  * invalidates the cached pages (requests/write.c). */
 #include "fs/core/chunks/links.h"
 #include "fs/core/content/file_id.h"
-#include "fs/core/inodes/compat.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/inodes/application_compat.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/listing/file_prefetch.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/requests/promote.h"
+#include "fs/core/requests/promote_inline_file.h"
 #include "fs/core/requests/requests.h"
 #include "fs/core/store/acl.h"
 

@@ -1,9 +1,9 @@
 /* read: replies to READ with the pieces of a range, from memory or fetched from the store.
  *
  * One READ shows one version. A read that finds a chunk gone continues with the newest version of
- * the file, or fails with ESTALE (content/renew.c). */
-#include "fs/core/chunks/held_pieces.h"
-#include "fs/core/inodes/compat.h"
+ * the file, or fails with ESTALE (content/reload_stale_version.c). */
+#include "fs/core/chunks/extent_fetch.h"
+#include "fs/core/inodes/application_compat.h"
 #include "fs/core/requests/requests.h"
 
 #include <stdlib.h>

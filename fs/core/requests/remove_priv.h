@@ -4,7 +4,7 @@
 
 #include "fs/core/chunks/links.h"
 #include "fs/core/requests/requests.h"
-#include "fs/core/requests/rmdir_if.h"
+#include "fs/core/requests/conditional_rmdir.h"
 
 struct name_removal {
     struct fs *fs;

@@ -1,12 +1,12 @@
-/* rmdir: reads the directory, seals it (entries/dir_seal.c) and deletes it. It is listed again
- * later, in case another mount was creating an entry in it (inodes/second_look.c). */
-#include "fs/core/entries/bucket_guard.h"
-#include "fs/core/entries/bucket_watch.h"
+/* rmdir: reads the directory, seals it (entries/rmdir_seal.c) and deletes it. It is listed again
+ * later, in case another mount was creating an entry in it (inodes/rmdir_recheck.c). */
+#include "fs/core/entries/bucket_removal_check.h"
+#include "fs/core/entries/bucket_rename_tracking.h"
 #include "fs/core/entries/dir_prefix.h"
-#include "fs/core/entries/dir_seal.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/dentry_read.h"
 #include "fs/core/requests/remove_priv.h"
-#include "fs/core/store/bucket_mark.h"
+#include "fs/core/store/s3_bucket_xattr.h"
 #include "fs/core/store/xattr_list.h"
 
 static void rmdir_look(struct name_removal *removal);

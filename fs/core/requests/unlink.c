@@ -1,9 +1,9 @@
 /* unlink: removes the name of a file. The delete is conditional on the version that was read, so of
  * several concurrent removals exactly one succeeds. chunks/burial.c cleans up after the reply. */
 #include "fs/core/chunks/links.h"
-#include "fs/core/entries/look.h"
+#include "fs/core/entries/dentry_read.h"
 #include "fs/core/listing/conflicts.h"
-#include "fs/core/listing/control.h"
+#include "fs/core/listing/control_directory.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/remove_priv.h"
 

@@ -1,15 +1,15 @@
 /* write: write and flush.
  *
  * bash, dash and awk never check the result of close, so each small WRITE to a shell's redirection
- * (inodes/compat.h) reaches its quorum before it is answered. */
-#include "fs/core/classes/classes.h"
-#include "fs/core/inodes/compat.h"
+ * (inodes/application_compat.h) reaches its quorum before it is answered. */
+#include "fs/core/classes/storage_classes.h"
+#include "fs/core/inodes/application_compat.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/fsync.h"
 #include "fs/core/requests/requests.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "rules/listing.h"
 
 #include <stdlib.h>

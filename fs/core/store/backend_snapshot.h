@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_STORE_BACKEND_SNAPSHOT_H
 #define TOYSTORE_FS_STORE_BACKEND_SNAPSHOT_H
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 /* Converts `request` to read the snapshot at `at_us`. Returns false if a snapshot cannot serve it:
  * a write or a usage request. */

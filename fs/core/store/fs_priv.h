@@ -4,13 +4,13 @@
 #ifndef TOYSTORE_FS_STORE_FS_PRIV_H
 #define TOYSTORE_FS_STORE_FS_PRIV_H
 
-#include "fs/core/store/budget.h"
+#include "fs/core/store/memory_budget.h"
 #include "fs/core/store/fs_types.h"
 #include "fs/core/store/keys.h"
 #include "fs/core/store/siblings.h"
 
 #include "base/list.h"
-#include "base/log_limit.h"
+#include "base/log_rate_limit.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/state_table.h"
@@ -57,7 +57,7 @@ enum {
     /* The creator of this entry reports success only after it has found the directory intact
      * (vfs/vfs_install.c). It holds while ctime equals atime; any later change ends it. */
     FLAG_INSTALLED = 1 << 8,
-    /* A directory, which has no content version, has been renamed (entries/stale_name.h). */
+    /* A directory, which has no content version, has been renamed (entries/stale_dir_name.h). */
     FLAG_RENAMED = 1 << 9
 };
 
@@ -184,7 +184,7 @@ struct fs {
     struct export_gc *handles_left;
     /* cached quotas and their usage (quotas/quotas.h); NULL: quotas are ignored */
     struct quotas *quotas;
-    struct classes *classes; /* cached list of storage classes (classes/classes.h) */
+    struct classes *classes; /* cached list of storage classes (classes/storage_classes.h) */
     /* state for prefetching listed files (listing/file_prefetch.c); may be NULL */
     struct file_prefetch *file_prefetch;
     /* cached result of the last directory usage query (requests/dir_usage.c) */

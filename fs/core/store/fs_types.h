@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <sys/uio.h>
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 #include "base/base.h"
 #include "base/hash.h"

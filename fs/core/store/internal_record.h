@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_STORE_INTERNAL_RECORD_H
 
 #include "base/buf.h"
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 /* Receives the result of a read or update of an internal record. `error` is 0 or a negative errno,
  * and then `why` has the cause in words. `value` is the record's value after the call, and is empty

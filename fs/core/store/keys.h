@@ -64,7 +64,8 @@ uint64_t ino_of_key(struct slice key); /* returns the st_ino of a control file, 
 /* Returns the node id by which the kernel knows a file with -o export. The node id and its
  * generation follow from the file id, so that they, and the kernel's file handles made of them, are
  * the same in each mount. The highest bit distinguishes such a node id from one of a pool, and the
- * next bit from those of mount/notify/replay_ops.c; bits 24 to 31 belong to mount/snapshot_fs.c. */
+ * next bit from those of mount/notify/replay_fuse_handlers.c; bits 24 to 31 belong to
+ * mount/snapshot_fs.c. */
 uint64_t lasting_node(const struct toystore_op *file);
 /* Returns the generation in the file's NFS handles. It is never 0, which is the root's. */
 uint32_t lasting_generation(const struct toystore_op *file);

@@ -1,11 +1,12 @@
 /* record_update: the compare-and-swap loop for an internal record. The owner reads and edits the
  * record; this module puts the result, and has the owner start again after a conflict. Most code
- * uses it through internal_record.h, or through client/settings/setting.h if the edit blocks. */
+ * uses it through internal_record.h, or through client/settings/setting_update.h if the edit
+ * blocks. */
 #ifndef TOYSTORE_FS_STORE_RECORD_UPDATE_H
 #define TOYSTORE_FS_STORE_RECORD_UPDATE_H
 
 #include "base/base.h"
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 
 struct record_update {
     struct store_face face;

@@ -1,7 +1,7 @@
 /* report_decode: see report_decode.h. */
 #include "fs/core/store/report_decode.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_FS_STORE_SNAPSHOT_H
 #define TOYSTORE_FS_STORE_SNAPSHOT_H
 
-#include "fs/core/store/store_face.h"
+#include "fs/core/store/store_interface.h"
 #include "wire/messages.h"
 
 /* Encodes `message` into `value` and returns a TOYSTORE_SNAPSHOT request that carries it. The

@@ -1,12 +1,12 @@
-/* submit: sends the file layer's requests to the store (store_face.h). A request that cannot be
- * sent still gets its callback later, like any other, so that callers have only one completion
+/* submit: sends the file layer's requests to the store (store_interface.h). A request that cannot
+ * be sent still gets its callback later, like any other, so that callers have only one completion
  * path. */
 #include "fs/core/store/delegation.h"
-#include "fs/core/store/leftovers.h"
+#include "fs/core/store/pending_cleanups.h"
 #include "fs/core/store/prefetch.h"
 
 #include "base/hash.h"
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "rules/put_flags.h"
 
 #include <stdarg.h>

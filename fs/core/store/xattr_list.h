@@ -5,7 +5,7 @@
  * Numbers are little-endian, and names are non-empty and unique. An empty list has no bytes, and
  * equal attributes always have the same encoding. A regular file stores the list in its file
  * record. Directories, symlinks and special files store it in the `extra` of their entry, whose
- * first byte gives the format: 1 for forwarding pointers (identity/memory_of_names.c), 2 for
+ * first byte gives the format: 1 for forwarding pointers (identity/forwarding_pointers.c), 2 for
  * extended attributes. */
 #ifndef TOYSTORE_FS_STORE_XATTR_LIST_H
 #define TOYSTORE_FS_STORE_XATTR_LIST_H
@@ -19,8 +19,8 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 #define XATTR_ETAG "user.s3.etag"
 /* Marks an unfinished multipart upload, and holds its object's key. */
 #define XATTR_UPLOAD_KEY "user.s3.key"
-/* Ties a file to an object version, and sets FLAG_VERSIONED (rules/annex.h). Any change of the
- * contents removes both, and all attributes whose names begin like this. */
+/* Ties a file to an object version, and sets FLAG_VERSIONED (rules/hidden_bucket_dirs.h). Any
+ * change of the contents removes both, and all attributes whose names begin like this. */
 #define XATTR_VERSION "toystore.version"
 /* On a restored or mirrored file: the origin of the file that it copies (vfs/vfs_fingerprint.h).
  * Any change of the contents removes it. */

@@ -2,7 +2,7 @@
 #include "mirror/format/buckets.h"
 
 #include "base/hash.h"
-#include "client/codec.h"
+#include "client/msgpack_readers.h"
 #include "wire/pack.h"
 
 #include <stdlib.h>

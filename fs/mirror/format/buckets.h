@@ -1,12 +1,13 @@
 /* The messages about S3 buckets (stream.h). Pure.
  *
  * The two sides compare a bucket without listing it to each other. Each key belongs to one *slot*,
- * by its hash, and a slot's digest is the sum of the digests of its keys (buckets/saved_key.h).
- * The sender then describes only the keys of the slots that differ. */
+ * by its hash, and a slot's digest is the sum of the digests of its keys
+ * (buckets/object_version_list.h). The sender then describes only the keys of the slots that
+ * differ. */
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_BUCKETS_H
 #define TOYSTORE_FS_MIRROR_FORMAT_BUCKETS_H
 
-#include "buckets/saved_key.h"
+#include "buckets/object_version_list.h"
 
 enum { BUCKET_SLOTS_MAX = 1 << 22, BUCKET_BATCH_KEYS_MAX = 256 };
 

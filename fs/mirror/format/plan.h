@@ -19,7 +19,7 @@
 #define TOYSTORE_FS_MIRROR_FORMAT_PLAN_H
 
 #include "base/arena.h"
-#include "tree/scratch_buf.h"
+#include "tree/scratch_file_buffer.h"
 #include "tree/tree.h"
 
 /* A range of bytes in plan_items.texts. */

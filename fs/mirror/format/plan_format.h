@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_PLAN_FORMAT_H
 #define TOYSTORE_FS_MIRROR_FORMAT_PLAN_FORMAT_H
 
-#include "client/codec.h"
+#include "client/msgpack_readers.h"
 #include "mirror/format/plan.h"
 
 /* The action of one record of a mirror's plan. The values are sent and stored: never renumber. */

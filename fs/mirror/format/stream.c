@@ -3,7 +3,7 @@
 
 #include "base/byte_order.h"
 #include "base/hash.h"
-#include "client/codec.h"
+#include "client/msgpack_readers.h"
 
 enum {
     AT_MORE = 1,

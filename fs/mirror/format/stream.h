@@ -51,7 +51,7 @@
 #define TOYSTORE_FS_MIRROR_FORMAT_STREAM_H
 
 #include "base/buf.h"
-#include "client/overlay/source.h"
+#include "client/overlay/mirror_source_identity.h"
 #include "vfs/mirror_name.h"
 
 #define GREETING_OF_SENDER   "toystore mirror, stream version 1\n"
@@ -131,7 +131,7 @@ struct hello {
     uint32_t overwrite; /* the sender's --overwrite code, or 0 */
     bool knows_buckets;
     /* True if the sender restricts the root's permissions to the users that its parent directories
-     * admit (send/top_access.h). */
+     * admit (send/root_permissions.h). */
     bool narrows_top;
 };
 

@@ -4,11 +4,11 @@
 
 #include "buckets/bucket.h"
 #include "mirror/receive/staging.h"
-#include "mirror/window.h"
-#include "rules/retention.h"
+#include "mirror/concurrent_calls.h"
+#include "rules/snapshot_retention.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_snapshots.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_snapshot_exclusion.h"
+#include "vfs/vfs_rename_and_update.h"
 
 #include <stdlib.h>
 

@@ -2,10 +2,10 @@
  * version is unknown, check the names that exist, and look for those that are missing. */
 #include "mirror/receive/comparison.h"
 
-#include "client/scan/inspector.h"
+#include "client/scan/file_prefetch.h"
 #include "mirror/receive/staging.h"
-#include "tree/file_join.h"
-#include "tree/pairing.h"
+#include "tree/fileid_merge_join.h"
+#include "tree/tree_entry_matching.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/keys.h"
 

@@ -10,8 +10,8 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_COMPARISON_H
 
 #include "mirror/format/entry_ids.h"
-#include "client/overlay/journal.h"
-#include "mirror/receive/kept_buckets.h"
+#include "client/overlay/mirror_journal.h"
+#include "mirror/receive/locked_buckets.h"
 
 enum { COMPARISON_NAMED_MAX = 20 };
 

@@ -2,7 +2,7 @@
 #include "mirror/receive/overwrite.h"
 
 #include "mirror/overwrite_option.h"
-#include "mirror/receive/notes.h"
+#include "mirror/receive/state_files.h"
 #include "mirror/receive/staging.h"
 
 #include <inttypes.h>

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_OVERWRITE_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_OVERWRITE_H
 
-#include "client/overlay/source.h"
+#include "client/overlay/mirror_source_identity.h"
 #include "mirror/format/stream.h"
 #include "mirror/receive/receiver.h"
 

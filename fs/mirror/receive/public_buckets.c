@@ -1,7 +1,7 @@
 /* Buckets that become public; see public_buckets.h. */
 #include "mirror/receive/public_buckets.h"
 
-#include "buckets/public.h"
+#include "buckets/public_access.h"
 
 #include <stdlib.h>
 

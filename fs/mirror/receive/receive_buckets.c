@@ -4,8 +4,8 @@
 #include "buckets/import.h"
 #include "client/settings/change_log.h"
 #include "mirror/bucket_io.h"
-#include "client/codec.h"
-#include "mirror/receive/notes.h"
+#include "client/msgpack_readers.h"
+#include "mirror/receive/state_files.h"
 #include "mirror/receive/receiver_lock.h"
 
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_RECEIVE_BUCKETS_H
 
 #include "mirror/format/buckets.h"
-#include "mirror/link.h"
+#include "mirror/peer_connection.h"
 #include "mirror/receive/comparison.h"
 
 /* The S3 buckets of the snapshot that is being received. */
@@ -39,7 +39,7 @@ void receive_buckets_suspect_loss(const struct cut_buckets *buckets, const struc
  * in buckets->list. Does nothing unless `goal` is for the snapshot buckets->cut. */
 void receive_buckets(struct cut_buckets *buckets, const struct goal *goal);
 
-/* ---- bucket_upkeep.c ---- */
+/* ---- failover_lifecycle_rules.c ---- */
 
 /* After a promotion: prints the buckets whose lifecycle rules are paused, or with --lifecycle
  * activates them. */

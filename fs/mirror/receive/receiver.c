@@ -2,11 +2,11 @@
 #include "mirror/receive/receiver.h"
 
 #include "client/settings/change_log.h"
-#include "client/codec.h"
-#include "client/scan/inspector.h"
+#include "client/msgpack_readers.h"
+#include "client/scan/file_prefetch.h"
 #include "mirror/receive/apply.h"
-#include "mirror/receive/notes.h"
-#include "mirror/receive/repairs.h"
+#include "mirror/receive/state_files.h"
+#include "mirror/receive/rollback_plan.h"
 #include "mirror/receive/stage.h"
 #include "fs/core/store/keys.h"
 
@@ -263,8 +263,8 @@ static void plan_repairs(struct receiver *receiver, struct goal *ret)
 }
 
 /* Restores the directory from its snapshot, and replaces that with a snapshot of the result, in
- * which restored files have new FILEIDs. Its journal only warns readers (overlay.h): if it is
- * killed, what it has done counts as local changes, and discarding them continues the work. */
+ * which restored files have new FILEIDs. Its journal only warns readers (mirror_overlay.h): if it
+ * is killed, what it has done counts as local changes, and discarding them continues the work. */
 static void roll_back(struct receiver *receiver)
 {
     struct goal goal;

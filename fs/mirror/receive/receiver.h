@@ -8,12 +8,12 @@
  *   confirm   the snapshot gets its name, and the old one is released, in one step
  *
  * Invariants: the snapshot that is named CUT_RECEIVED equals a cut of the source, except for
- * lost files (repairs.h) and locked versions (kept_buckets.h). Without a journal, the directory has
- * the objects of that snapshot, unless it was changed locally. */
+ * lost files (rollback_plan.h) and locked versions (locked_buckets.h). Without a journal, the
+ * directory has the objects of that snapshot, unless it was changed locally. */
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_RECEIVER_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_RECEIVER_H
 
-#include "mirror/cuts.h"
+#include "mirror/mirror_snapshots.h"
 #include "mirror/receive/receive_buckets.h"
 
 struct receiver {

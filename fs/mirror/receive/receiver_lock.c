@@ -5,7 +5,7 @@
  * address that contains TOKEN, so another process there can tell that it has ended. */
 #include "mirror/receive/receiver_lock.h"
 
-#include "client/waiting.h"
+#include "client/wait_messages.h"
 #include "fs/core/store/keys.h"
 
 #include <inttypes.h>

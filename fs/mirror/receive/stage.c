@@ -1,7 +1,7 @@
 /* Stages a plan's directories, symbolic links and special files; see stage.h. */
 #include "mirror/receive/stage.h"
 
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,9 +3,9 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_STAGE_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_STAGE_H
 
-#include "mirror/format/needs.h"
+#include "mirror/format/needed_files.h"
 #include "mirror/receive/staging.h"
-#include "mirror/window.h"
+#include "mirror/concurrent_calls.h"
 #include "vfs/vfs_fingerprint.h"
 
 struct stage {

@@ -6,9 +6,9 @@
 #include "client/files/file_extents.h"
 #include "mirror/receive/stage.h"
 
-#include "mirror/receive/lost.h"
+#include "mirror/receive/lost_file_check.h"
 #include "mirror/receive/receiver_lock.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_rename_and_update.h"
 
 #include <stdlib.h>
 

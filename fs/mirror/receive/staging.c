@@ -2,9 +2,9 @@
 #include "mirror/receive/staging.h"
 
 #include "mirror/bucket_io.h"
-#include "mirror/window.h"
-#include "vfs/vfs_snapshots.h"
-#include "vfs/vfs_sync.h"
+#include "mirror/concurrent_calls.h"
+#include "vfs/vfs_snapshot_exclusion.h"
+#include "vfs/vfs_rename_and_update.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -8,9 +8,9 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_STAGING_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_STAGING_H
 
-#include "client/overlay/names.h"
+#include "client/overlay/mirror_state_names.h"
 #include "mirror/format/plan.h"
-#include "mirror/trees.h"
+#include "mirror/tree_access.h"
 
 #define STAGING_MARK_PREFIX "plan-"
 

@@ -1,12 +1,12 @@
 /* Compares two snapshots; see diff.h. */
 #include "mirror/send/diff.h"
 
-#include "client/scan/findings.h"
-#include "client/scan/inspector.h"
+#include "client/scan/file_comparison.h"
+#include "client/scan/file_prefetch.h"
 #include "fs/core/store/keys.h"
-#include "mirror/describe.h"
+#include "mirror/plan_metadata.h"
 #include "mirror/format/entry_ids.h"
-#include "tree/pairing.h"
+#include "tree/tree_entry_matching.h"
 
 struct differ {
     struct scanned_tree *old_files, *new_files;

@@ -1,13 +1,14 @@
 /* Compares two snapshots of the source, and works out the plan for the receiver.
  *
- * Objects are paired by FILEID (tree/pairing.h), so a rename of any kind costs one record. A pair
- * with equal versions is not read. A file whose contents have changed is created anew, with its old
- * version as the basis; so is a file that has replaced another under the same name. */
+ * Objects are paired by FILEID (tree/tree_entry_matching.h), so a rename of any kind costs one
+ * record. A pair with equal versions is not read. A file whose contents have changed is created
+ * anew, with its old version as the basis; so is a file that has replaced another under the same
+ * name. */
 #ifndef TOYSTORE_FS_MIRROR_SEND_DIFF_H
 #define TOYSTORE_FS_MIRROR_SEND_DIFF_H
 
 #include "mirror/format/plan.h"
-#include "mirror/trees.h"
+#include "mirror/tree_access.h"
 
 struct diff {
     struct plan_items items; /* how the receiver obtains each entry of the new tree */

@@ -2,18 +2,19 @@
  *
  * Invariant: the source has a snapshot of the receiver's cut. It holds the last cut that it knows
  * to be confirmed, and the one that it is sending, and the receiver has one of these two. After a
- * kill, the receiver reports which. A cut is one mirrored state of the source (cuts.h). */
-#include "client/access/parents.h"
+ * kill, the receiver reports which. A cut is one mirrored state of the source (mirror_snapshots.h).
+ */
+#include "client/access/parent_permissions.h"
 #include "client/losses/loss_guard.h"
 #include "client/settings/mirror_sources.h"
-#include "mirror/cuts.h"
+#include "mirror/mirror_snapshots.h"
 #include "mirror/overwrite_option.h"
 #include "mirror/send/send_buckets.h"
 #include "mirror/send/send_files.h"
-#include "mirror/send/send_guard.h"
-#include "mirror/send/send_kept.h"
+#include "mirror/send/data_loss_guard.h"
+#include "mirror/send/lost_file_retention.h"
 #include "mirror/send/state_file.h"
-#include "mirror/send/top_access.h"
+#include "mirror/send/root_permissions.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 
 #include "mirror/bucket_io.h"
 #include "mirror/format/buckets.h"
-#include "mirror/send/send_surplus.h"
+#include "mirror/send/version_deletion_check.h"
 #include "rules/lost_chunk.h"
 
 #include <stdlib.h>

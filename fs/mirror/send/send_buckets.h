@@ -2,8 +2,8 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_SEND_BUCKETS_H
 #define TOYSTORE_FS_MIRROR_SEND_SEND_BUCKETS_H
 
-#include "mirror/link.h"
-#include "mirror/trees.h"
+#include "mirror/peer_connection.h"
+#include "mirror/tree_access.h"
 
 /* The S3 buckets of the snapshot that is being sent. The caller sets the first three fields. */
 struct sent_buckets {

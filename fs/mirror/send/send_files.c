@@ -1,8 +1,8 @@
 /* Sends the contents of files; see send_files.h. */
 #include "mirror/send/send_files.h"
 
-#include "mirror/format/needs.h"
-#include "client/scan/inspector.h"
+#include "mirror/format/needed_files.h"
+#include "client/scan/file_prefetch.h"
 #include "vfs/vfs_fingerprint.h"
 
 struct transfer {

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_SEND_FILES_H
 #define TOYSTORE_FS_MIRROR_SEND_SEND_FILES_H
 
-#include "mirror/link.h"
+#include "mirror/peer_connection.h"
 #include "mirror/send/diff.h"
 
 /* Waits for the receiver's NEEDS, and sends those files of `new`. Draws the progress bar. */

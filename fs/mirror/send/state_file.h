@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_STATE_FILE_H
 #define TOYSTORE_FS_MIRROR_SEND_STATE_FILE_H
 
-#include "mirror/format/state.h"
+#include "mirror/format/sender_state.h"
 #include "system/trusted_path.h"
 
 struct state_file {

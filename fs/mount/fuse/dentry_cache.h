@@ -7,11 +7,11 @@
 #ifndef TOYSTORE_FS_MOUNT_FUSE_DENTRY_CACHE_H
 #define TOYSTORE_FS_MOUNT_FUSE_DENTRY_CACHE_H
 
-#include "mount/caller.h"
-#include "fs/core/store/store_face.h"
+#include "mount/calling_process.h"
+#include "fs/core/store/store_interface.h"
 
 #include "base/waitq.h"
-#include "core/lease/lease_report.h"
+#include "core/lease/external_cache_leases.h"
 
 enum {
     /* The timeout of a cached entry. Attributes are requested again every 20 ms anyway, so a longer

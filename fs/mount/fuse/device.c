@@ -1,7 +1,7 @@
 /* Reads requests from /dev/fuse and writes replies to it; see device.h. */
 #include "mount/fuse/device.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 
 #include <linux/fuse.h>
 #include <poll.h>

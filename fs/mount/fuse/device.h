@@ -19,7 +19,7 @@ struct device_config {
     struct toystore *node;
     int fd;
     /* Receives each raw FUSE request. It may modify the buffer, and may keep a reference to it
-     * (base/bulk.h) only if the request is a WRITE. */
+     * (base/bulk_buffer.h) only if the request is a WRITE. */
     void (*on_request)(void *arg, void *request, size_t size);
     void (*on_ended)(void *arg); /* called when the kernel has ended the FUSE connection */
     void *arg;

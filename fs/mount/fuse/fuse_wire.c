@@ -11,7 +11,8 @@ enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
  * lack both. */
 enum { INIT2_HAS_EXPIRE_ONLY = 1 << 3, NOTIFY_EXPIRE_ONLY = 1 };
 
-/* The object of an operation, which decides what a confined export checks (boundary.h). */
+/* The object of an operation, which decides what a confined export checks (export_confinement.h).
+ */
 enum target {
     ON_NODE,       /* the node in the header; always checked */
     ON_TWO_NODES,  /* also the node with which the body begins; both are checked */

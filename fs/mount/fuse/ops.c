@@ -1,7 +1,7 @@
 /* The handlers of FUSE requests. Each translates a kernel request into a call of the file layer
  * (requests/fs.h), whose answer mount/fuse/request.c sends as the reply. */
-#include "mount/caller.h"
-#include "mount/identity.h"
+#include "mount/calling_process.h"
+#include "mount/cluster_xattr.h"
 #include "mount/fuse/device.h"
 #include "mount/fuse/request.h"
 #include "mount/snapshot_fs.h"
@@ -49,7 +49,7 @@ static void op_init(void *userdata, struct fuse_conn_info *conn)
         conn->want |= FUSE_CAP_EXPORT_SUPPORT;
     /* Pages are kept by version at OPEN, not by times. A writeback cache would lose O_APPEND and
      * hide errors. The kernel's own guess who wants readdirplus misses a reader whose names it
-     * knows already; listing/plus.c sees better who looks at what it reads. */
+     * knows already; listing/readdir_plus.c sees better who looks at what it reads. */
     conn->want &= ~(unsigned)(FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_AUTO_INVAL_DATA |
                               FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_SPLICE_READ |
                               FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE);

@@ -39,7 +39,7 @@ struct ops {
     /* Random inode generation for node ids that are valid only in this mount. */
     uint32_t generation;
     /* ID of the thread that opens and closes mapped files to make the kernel write them back
-     * (mount/mappings.h); 0 until that first happens. */
+     * (mount/mmap_writeback.h); 0 until that first happens. */
     _Atomic(pid_t) writer_back;
     /* Properties of the request being dispatched that libfuse does not pass on. */
     struct protocol_extra extra;

@@ -2,14 +2,14 @@
  * EINTR if its caller is being killed, or ETIMEDOUT from the sweep. If an answer comes after the
  * reply, the lookups, handle or lock that it carries are released. */
 #include "mount/fuse/request.h"
-#include "mount/caller.h"
+#include "mount/calling_process.h"
 #include "mount/mounted_snapshot.h"
 #include "mount/snapshot_fs.h"
 
 #include "base/buf.h"
 #include "fs/core/store/fs_priv.h"
 #include "embed/node_load.h"
-#include "embed/node_waits.h"
+#include "embed/node_unresponsive_peers.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>

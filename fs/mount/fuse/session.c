@@ -1,20 +1,20 @@
 /* session: serves the FUSE device on the node's event loop. Requests are read as they arrive and
  * answered in any order. At the end, all open files are published before the unmount. */
 #include "mount/fuse/session_priv.h"
-#include "mount/caller.h"
+#include "mount/calling_process.h"
 #include "mount/fuse/dentry_cache.h"
-#include "mount/fuse/store_byte.h"
+#include "mount/fuse/cached_size_extension.h"
 #include "mount/watchdog.h"
-#include "mount/mappings.h"
+#include "mount/mmap_writeback.h"
 #include "mount/mount_table.h"
-#include "mount/namespace.h"
+#include "mount/mount_namespace.h"
 #include "mount/open_files.h"
 #include "mount/notify/notify.h"
 #include "mount/meminfo.h"
 #include "mount/point.h"
 #include "mount/snapshot_fs.h"
 #include "mount/syscalls.h"
-#include "mount/notify/replay_ops.h"
+#include "mount/notify/replay_fuse_handlers.h"
 #include "embed/backend_node.h"
 
 #include <fcntl.h>
@@ -308,8 +308,8 @@ static void make_fs(struct session *session)
 /* ---- beginning ---- */
 
 /* Applies nosymfollow and ro to the mount, before any request is served. libfuse does not know
- * nosymfollow. Only this mount is made read-only, because mount/notify/replay.c needs a writable
- * clone of it. */
+ * nosymfollow. Only this mount is made read-only, because mount/notify/remote_change_replay.c needs
+ * a writable clone of it. */
 static int restrict_mount(const struct session_config *config)
 {
     const char *mountpoint = config->mountpoint;

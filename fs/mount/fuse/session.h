@@ -13,7 +13,7 @@ struct session_config {
     const char *mountpoint;
     const char *secret_file;  /* absolute path of the cluster secret's file; NULL: none */
     const char *fuse_options; /* comma-separated mount options for the kernel and fusermount3 */
-    int namespace;            /* the mount point's mount namespace; see mount/namespace.h */
+    int namespace;            /* the mount point's mount namespace; see mount/mount_namespace.h */
     bool no_symlinks;         /* true with -o nosymfollow: symbolic links are not followed */
     bool read_only;           /* true with -o ro */
     unsigned timeout_ms;

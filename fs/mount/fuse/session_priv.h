@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MOUNT_FUSE_SESSION_PRIV_H
 #define TOYSTORE_FS_MOUNT_FUSE_SESSION_PRIV_H
 
-#include "mount/fuse/boundary.h"
+#include "mount/fuse/export_confinement.h"
 #include "mount/fuse/dentry_hooks.h"
 #include "mount/fuse/device.h"
 #include "mount/fuse/session_handover.h"

@@ -1,6 +1,6 @@
 /* handover: replaces the *worker*, the process that serves a mount, without unmounting it.
- * fs/README.md has the steps. leave.c is the old worker's part, and take_over.c the new one's. If
- * the new executable fails, the old one is started in its place, as the *fallback*.
+ * fs/README.md has the steps. old_process.c is the old worker's part, and new_process.c the new
+ * one's. If the new executable fails, the old one is started in its place, as the *fallback*.
  *
  * Invariants, which the assertions cite by number:
  *
@@ -16,16 +16,16 @@
  *       long enough to start a worker.
  *   H6  One handover runs at a time. Its ioctl is answered once, by the worker that serves next.
  *
- * The state tables in leave.c and mount/fuse/session_handover.c enforce the order of the steps.
- * The state file, the channel's messages and the kernel's requests are input: check them, and never
- * assert on them, because an abort disconnects the mount.
+ * The state tables in old_process.c and mount/fuse/session_handover.c enforce the order of the
+ * steps. The state file, the channel's messages and the kernel's requests are input: check them,
+ * and never assert on them, because an abort disconnects the mount.
  *
  * Call these on the main thread. */
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_HANDOVER_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_HANDOVER_H
 
 #include "mount/command_line.h"
-#include "mount/handover/channel.h"
+#include "mount/handover/control_socket.h"
 #include "mount/handover/state.h"
 #include "s3/orderly_stop.h"
 
@@ -58,10 +58,10 @@ struct handover_parts {
     struct orderly_stop *servers;
     /* Descriptor of the file that the remount service watches (supervision_begin()); -1: none. */
     int marker;
-    int namespace; /* the mount point's mount namespace; see mount/namespace.h */
+    int namespace; /* the mount point's mount namespace; see mount/mount_namespace.h */
 };
 
-/* ---- take_over.c ---- */
+/* ---- new_process.c ---- */
 
 /* Finds this process's role in a mount handover; call it before parsing arguments. If a handover
  * started the process, loads the mount's state, or fails with a message in `error`. */
@@ -97,7 +97,7 @@ void handover_prepare_node(const struct handover *handover, struct toystore *nod
  * starts serving. Sets parts->marker and parts->namespace. Exits on failure. */
 void handover_take_over(struct handover *handover, struct handover_parts *parts);
 
-/* ---- leave.c ---- */
+/* ---- old_process.c ---- */
 
 /* Hands the mount over: checks both executables, drains HTTP, S3 and FUSE requests, and sends the
  * mount's state to the supervisor. Any of `signals` cancels. Returns false if this process keeps

@@ -1,7 +1,8 @@
 /* state: all that a mount's worker passes to the next one in a handover. It is written once, when
  * the mount is quiescent, into a sealed memory file.
  *
- *     "toystore handover\n"   u32 format   u64 checksum of the rest   one group (state_io.h)
+ *     "toystore handover\n"   u32 format   u64 checksum of the rest   one group
+ * (handover_serialization.h)
  *
  * A release must read the format of the release before it; tests/format-handover/ has a state of
  * each. The kernel keeps the features of the first reply to INIT, so a release that negotiates
@@ -9,7 +10,7 @@
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_STATE_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_STATE_H
 
-#include "fs/core/store/state_io.h"
+#include "fs/core/store/handover_serialization.h"
 
 enum { HANDOVER_FORMAT = 1 };
 
@@ -33,7 +34,7 @@ struct handover_member {
     char *seeds[TOYSTORE_SEEDS_MAX];
     size_t seed_count;
     bool has_lost; /* true if the mount has lost data, which its exit status must show */
-    /* True if the session needs no sweep for orphaned chunks (core/retire/clean_end.h). */
+    /* True if the session needs no sweep for orphaned chunks (core/retire/clean_session_end.h). */
     bool is_clean;
 };
 

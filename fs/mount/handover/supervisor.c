@@ -1,7 +1,7 @@
 /* supervisor: see supervisor.h. It never reads the state, so it serves every later release. */
 #include "mount/handover/supervisor.h"
 
-#include "mount/handover/channel.h"
+#include "mount/handover/control_socket.h"
 
 #include <toystore/toystore.h>
 
@@ -36,7 +36,7 @@ static void take_signal(struct supervisor *supervisor)
         kill(supervisor->worker.pid, supervisor->ending_signal);
 }
 
-/* Forwards signals until the worker sends its state (H in channel.h). Returns true with that
+/* Forwards signals until the worker sends its state (H in control_socket.h). Returns true with that
  * message, or false once the worker has closed the channel. */
 static bool await_handover(struct supervisor *supervisor, struct channel_message *ret)
 {

@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MOUNT_HANDOVER_SUPERVISOR_H
 
 /* Starts a worker for each handover until the mount ends, and returns the exit status. The first
- * worker's state (message H in channel.h) must be waiting in `channel`. */
+ * worker's state (message H in control_socket.h) must be waiting in `channel`. */
 int supervisor_run(int channel, char **argv);
 
 #endif

@@ -1,11 +1,11 @@
 /* notify: see mount/notify/notify.h. Connects watch discovery (mount/notify/watch_scan.c), the feed
  * of remote changes (changes/change_feed.h) and the thread that replays them as system calls
- * (mount/notify/replay.c). */
+ * (mount/notify/remote_change_replay.c). */
 #include "mount/notify/notify.h"
 #include "mount/fuse/dentry_cache.h"
-#include "mount/notify/replay.h"
+#include "mount/notify/remote_change_replay.h"
 #include "mount/notify/watch_scan.h"
-#include "fs/core/changes/gap.h"
+#include "fs/core/changes/handover_catch_up.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/store/fs_priv.h"
 

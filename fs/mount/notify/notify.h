@@ -16,7 +16,7 @@ struct notify_config {
     struct fs *fs;
     struct dentry_cache *dentries;
     const char *mountpoint;
-    int namespace;   /* the mount point's namespace; see mount/namespace.h */
+    int namespace;   /* the mount point's namespace; see mount/mount_namespace.h */
     bool is_part;    /* true if the mount shows only a subdirectory (--root) */
     unsigned device; /* the mount's minor device number */
     bool debug;      /* true to log each replayed change */
@@ -41,7 +41,7 @@ void notify_close(struct notify *notify);
 /* Frees `notify`. Call it after the node is freed and the FUSE device is closed. */
 void notify_free(struct notify *notify);
 
-/* ---- a handover (fs/core/changes/gap.h); `notify` may be NULL ---- */
+/* ---- a handover (fs/core/changes/handover_catch_up.h); `notify` may be NULL ---- */
 /* Stops replaying remote changes, after the one in progress. */
 void notify_stop_replay(struct notify *notify);
 bool notify_is_replaying(const struct notify *notify);

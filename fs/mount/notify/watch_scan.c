@@ -11,7 +11,7 @@
  * Each result says since when the watch may have existed, so that changes in between are reported
  * too. Each of the three pauses for COST times the CPU time that it last took. */
 #include "mount/notify/watch_scan.h"
-#include "mount/caller.h"
+#include "mount/calling_process.h"
 #include "mount/proc.h"
 
 #include "base/clock.h"

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_MOUNT_NOTIFY_WATCH_SCAN_H
 #define TOYSTORE_FS_MOUNT_NOTIFY_WATCH_SCAN_H
 
-#include "mount/notify/watch_list.h"
+#include "mount/notify/process_watches.h"
 
 struct watch_scan;
 

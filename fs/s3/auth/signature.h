@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_FS_S3_AUTH_SIGNATURE_H
 #define TOYSTORE_FS_S3_AUTH_SIGNATURE_H
 
-#include "s3/head.h"
+#include "s3/request_headers.h"
 
 enum s3_scheme { S3_UNSIGNED, S3_V4_HEADER, S3_V4_QUERY, S3_V2_QUERY, S3_V4_FORM, S3_V2_FORM };
 
@@ -28,7 +28,7 @@ struct s3_signer {
     const char *time, *scope;
 };
 
-/* ---- claim.c ---- */
+/* ---- signature_parser.c ---- */
 
 /* Parses the request's signature, from its Authorization header or presigned URL, into *ret without
  * verifying it. Refuses a request whose signature is malformed or has expired, or whose time is too

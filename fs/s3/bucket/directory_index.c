@@ -1,12 +1,13 @@
-/* The sorted names of a directory, from the index in name order (vfs_sorted.h). The positions of
- * that index have the order of the texts of s3_directory_text(), so a load seeks to its first name.
+/* The sorted names of a directory, from the index in name order (vfs_list_sorted.h). The positions
+ * of that index have the order of the texts of s3_directory_text(), so a load seeks to its first
+ * name.
  *
  * A caller may use only a few names of a batch, because it skips a common prefix or fills its page
  * from a subdirectory. So a batch has at most NAMES_PER_SEEK names for each one that was taken from
  * the batch before, and a page costs in proportion to its items, whatever lies between them. */
 #include "s3/bucket/directory_priv.h"
 
-#include "vfs/vfs_sorted.h"
+#include "vfs/vfs_list_sorted.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,11 +1,11 @@
-/* Internals of directory.c and its two sources of names, the index and the scan. The functions of
- * each source have the contracts of those in directory.h. */
+/* Internals of directory_listing.c and its two sources of names, the index and the scan. The
+ * functions of each source have the contracts of those in directory_listing.h. */
 #ifndef TOYSTORE_FS_S3_BUCKET_DIRECTORY_PRIV_H
 #define TOYSTORE_FS_S3_BUCKET_DIRECTORY_PRIV_H
 
-#include "s3/bucket/directory.h"
+#include "s3/bucket/directory_listing.h"
 
-/* ---- directory.c ---- */
+/* ---- directory_listing.c ---- */
 
 /* Returns a directory entry's sort key for an S3 listing, in `arena`, or NULL if it is omitted. */
 const char *s3_directory_text(const struct s3_directory *directory, struct arena *arena,

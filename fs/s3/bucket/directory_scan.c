@@ -1,8 +1,8 @@
 /* The sorted names of a directory without the index in name order, from a listing in hash order.
  *
  * A small directory is read for each page. The names of a large one stay in the node's pool
- * (sorted.h). The listing that has left them there takes them back as they are. Any other page
- * first looks up the names that the storage nodes have logged as changed since
+ * (sorted_name_cache.h). The listing that has left them there takes them back as they are. Any
+ * other page first looks up the names that the storage nodes have logged as changed since
  * (protocol/change-notification.md#logs-of-changed-names), and reads the directory again if the
  * logs do not reach back that far. A load takes one of three paths:
  *

@@ -3,7 +3,7 @@
 
 #include "base/utf8.h"
 #include "http/headers.h"
-#include "s3/head.h"
+#include "s3/request_headers.h"
 
 #include <ctype.h>
 #include <strings.h>

@@ -2,8 +2,8 @@
  */
 #include "s3/bucket/settings.h"
 #include "base/utf8.h"
-#include "s3/bucket/token.h"
-#include "s3/bucket/walk.h"
+#include "s3/bucket/continuation_token.h"
+#include "s3/bucket/listing_walk.h"
 #include "s3/route.h"
 #include "s3/versions/versioned.h"
 

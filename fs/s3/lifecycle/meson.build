@@ -1,11 +1,11 @@
 s3_text_sources += files(
-  'daily_record.c',
-  'rules_judge.c',
+  'daily_run_record.c',
+  'rules_evaluation.c',
   'rules_parse.c',
   )
 s3_sources += files(
-  'daily.c',
-  'day.c',
+  'daily_run.c',
+  'day_length.c',
   'handlers.c',
   'reaper.c',
   'reaper_objects.c',

@@ -3,7 +3,7 @@
 
 #include "fs/core/store/keys.h"
 #include "s3/lifecycle/lifecycle.h"
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -12,9 +12,9 @@
 #define TOYSTORE_FS_S3_LIFECYCLE_REAPER_H
 
 #include "base/blob.h"
-#include "s3/lifecycle/daily_record.h"
+#include "s3/lifecycle/daily_run_record.h"
 #include "s3/lifecycle/rules.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 #include "tree/walker.h"
 #include "vfs/trusted_clock.h"
 #include "vfs/versions/versions.h"

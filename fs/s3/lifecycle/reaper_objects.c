@@ -3,13 +3,13 @@
 #include "s3/lifecycle/reaper.h"
 
 #include "s3/auth/access_keys.h"
-#include "s3/auth/grant.h"
+#include "s3/auth/key_permissions.h"
 #include "s3/object/object.h"
 #include "s3/versions/versioned.h"
 #include "fs/core/store/internal_record.h"
 #include "tree/paths.h"
-#include "vfs/vfs_expendable.h"
-#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_empty_dir_pruning.h"
+#include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>
 
@@ -170,7 +170,7 @@ static void leave_on_access_keys(void *arg, int error, const char *why, struct s
 
 /* Removes a directory that the walk has left, if it is empty: an implicit one at once, and any
  * other, the object "NAME/", when it has expired. Both stay unless they are expendable
- * (vfs_expendable.h), and no access key names them. */
+ * (vfs_empty_dir_pruning.h), and no access key names them. */
 static void leave(struct reaper *reaper, const struct walk_step *step)
 {
     internal_record_read(reaper->face, S3_ACCESS_KEYS_RECORD,

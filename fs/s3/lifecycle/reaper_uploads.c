@@ -2,7 +2,7 @@
  * an upload only in the version that was judged. */
 #include "s3/lifecycle/reaper.h"
 
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "s3/lifecycle/rules.h"
 
 #include "base/hash.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 #include "s3/object/tags.h"
 #include "s3/xml_schema.h"
 

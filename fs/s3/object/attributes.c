@@ -1,8 +1,8 @@
 /* GetObjectAttributes: the ETag, checksum, parts and size of an object, as a document. */
 #include "http/headers.h"
-#include "s3/head.h"
+#include "s3/request_headers.h"
 #include "s3/object/object_priv.h"
-#include "s3/object/parts.h"
+#include "s3/object/multipart_parts.h"
 #include "s3/versions/versioned.h"
 
 enum { PAGE_MAX = 1000 };

@@ -4,7 +4,7 @@
  * by default are therefore not stored for it, but computed from its contents when they are asked
  * for. */
 #include "s3/object/object_priv.h"
-#include "s3/object/parts.h"
+#include "s3/object/multipart_parts.h"
 #include "wire/messages.h"
 
 #include <strings.h>

@@ -6,7 +6,7 @@
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
-#include "vfs/vfs_expendable.h"
+#include "vfs/vfs_empty_dir_pruning.h"
 #include "fs/core/store/keys.h"
 
 enum { KEYS_MAX = 1000, RUNNING_MAX = 16 };

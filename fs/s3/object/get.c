@@ -1,12 +1,12 @@
 /* GetObject and HeadObject. The headers and all data come from one version of the file. The open
  * file keeps that data (protocol/open-files.md#what-a-mount-may-assume). If it is freed
- * nevertheless, the connection is broken off (reopen.h). */
+ * nevertheless, the connection is broken off (stale_read_recovery.h). */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
-#include "s3/object/parts.h"
-#include "s3/object/reopen.h"
+#include "s3/object/multipart_parts.h"
+#include "s3/object/stale_read_recovery.h"
 
 #include <inttypes.h>
 

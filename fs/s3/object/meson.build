@@ -1,21 +1,21 @@
 # Objects and multipart uploads.
-s3_text_sources += files('parts.c', 'stored_checksum.c', 'tags.c')
-s3_expiry_source = files('expiry.c') # with a unit test
+s3_text_sources += files('multipart_parts.c', 'stored_checksum.c', 'tags.c')
+s3_expiry_source = files('upload_expiry.c') # with a unit test
 s3_sources += s3_expiry_source + files(
   'attributes.c',
   'checksums.c',
   'conditions.c',
   'delete.c',
   'get.c',
-  'info.c',
+  'size_and_etag.c',
   'metadata.c',
-  'prune.c',
+  'empty_directory_removal.c',
   'put.c',
-  'reopen.c',
+  'stale_read_recovery.c',
   'tagging.c',
-  'tagging_links.c',
+  'hard_link_permissions.c',
   'transfer.c',
-  'upload.c',
+  'multipart_upload.c',
   'upload_complete.c',
   'upload_find.c',
   'upload_list.c',

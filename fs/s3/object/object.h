@@ -31,7 +31,7 @@ static inline bool s3_key_is_directory(const char *key)
     return key[0] != '\0' && key[strlen(key) - 1] == '/';
 }
 
-/* ---- info.c ---- */
+/* ---- size_and_etag.c ---- */
 
 enum s3_object_kind {
     S3_OBJECT_NONE,      /* not an object: a symbolic link or a special file */
@@ -125,13 +125,13 @@ void s3_fail_result(struct s3_request *request, enum s3_write_result result,
 /* Like s3_fail_result(), for a vfs call that has failed to change an object or a bucket. */
 void s3_fail_write(struct s3_request *request, const struct vfs_result *cause);
 
-/* ---- prune.c ---- */
+/* ---- empty_directory_removal.c ---- */
 
 /* Removes the empty implicit directories that interrupted requests have left in the request's
  * bucket. -ENOTEMPTY: it has other entries, and `why` names one. */
 void s3_prune_empty(struct s3_request *request, vfs_done_fn *done, void *arg);
 
-/* ---- expiry.c ---- */
+/* ---- upload_expiry.c ---- */
 
 /* The background task that deletes idle multipart uploads. It runs once its shared state has been
  * created. */

@@ -102,7 +102,7 @@ void s3_xml_checksums(struct s3_xml *xml, const struct s3_object_checksum *check
 void s3_reply_checksums(struct s3_request *request, const struct vfs_result *found,
                         const struct s3_object_info *object, unsigned part, uint64_t size);
 
-/* ---- info.c ---- */
+/* ---- size_and_etag.c ---- */
 
 struct s3_part_place;
 /* Finds part `number` of an object. Returns false if no sizes of parts are stored for its current
@@ -110,7 +110,7 @@ struct s3_part_place;
 bool s3_object_part(const struct vfs_result *found, const struct s3_object_info *object,
                     unsigned number, struct s3_part_place *ret);
 
-/* ---- tagging_links.c ---- */
+/* ---- hard_link_permissions.c ---- */
 
 /* Calls `next`, perhaps before returning, if the access key may change every hard link of the
  * object that s3_object_inspect() has found. Otherwise ends the request. */

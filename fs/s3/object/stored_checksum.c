@@ -2,7 +2,7 @@
 #include "s3/object/stored_checksum.h"
 
 #include "http/headers.h"
-#include "s3/object/parts.h"
+#include "s3/object/multipart_parts.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Converts tags between XML, the x-amz-tagging header and their stored form (see tags.h). */
 #include "s3/object/tags.h"
-#include "http/escape.h"
-#include "s3/names.h"
+#include "http/percent_encoding.h"
+#include "s3/name_validation.h"
 
 #include "base/arena.h"
 #include "base/utf8.h"

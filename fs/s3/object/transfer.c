@@ -3,8 +3,8 @@
  * file. A large copy shares the source's chunks, and then reads them only if it needs a digest. */
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
-#include "s3/object/parts.h"
-#include "s3/object/reopen.h"
+#include "s3/object/multipart_parts.h"
+#include "s3/object/stale_read_recovery.h"
 #include "vfs/vfs_uploads.h"
 
 /*   OPEN     finds and opens the source of a copy, and then waits for s3_transfer_run()
@@ -16,8 +16,8 @@
  *   WRITE    writes the piece to the file, unless the file shares it
  *   FINISH   waits until the chunks are stored, checks the access key, and calls `done`
  *
- * SHARE and READ repeat if the source was replaced and could be reopened (reopen.h). An error
- * response ends the request in any state. */
+ * SHARE and READ repeat if the source was replaced and could be reopened (stale_read_recovery.h).
+ * An error response ends the request in any state. */
 #define STATE(name) TRANSFER_##name
 #define TO(name)    (1u << TRANSFER_##name)
 #define NEXT_PIECE  (TO(RECEIVE) | TO(RECHECK) | TO(FINISH))

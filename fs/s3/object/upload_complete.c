@@ -1,4 +1,5 @@
-/* CompleteMultipartUpload. It continues from the state in which it finds the upload (upload.h):
+/* CompleteMultipartUpload. It continues from the state in which it finds the upload
+ * (multipart_upload.h):
  *
  *   open                 checks the listed parts, gathers them, and installs the file
  *   gathered, installed  installs the file, if its ETag is that of the listed parts
@@ -8,7 +9,7 @@
  * refused completion normally leaves the upload open. */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 #include "s3/versions/versioned.h"
 #include "vfs/vfs_extents.h"
 #include "vfs/vfs_uploads.h"

@@ -1,15 +1,15 @@
 /* Finds the directory that holds an upload, and opens or removes the upload there.
  *
- * A new upload is put into an annex (vfs/vfs_annex.h), where it counts against the quotas above its
- * key. Its ID does not say into which, so these places are tried in turn:
+ * A new upload is put into an annex (vfs/vfs_hidden_bucket_dirs.h), where it counts against the
+ * quotas above its key. Its ID does not say into which, so these places are tried in turn:
  *
  *   BUCKET    the bucket's annex, unless a directory inside the bucket had a quota
  *   SHARED    S3_UPLOADS_DIRECTORY, for uploads from before protocol version 7; it counts nowhere
  *   NESTED    the annex that a new upload with this key would get
  *   SEARCHED  any other annex of the bucket, because quotas or directories have changed since */
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 
-#include "vfs/vfs_annex.h"
+#include "vfs/vfs_hidden_bucket_dirs.h"
 
 enum place { PLACE_BUCKET, PLACE_SHARED, PLACE_NESTED, PLACE_SEARCHED, PLACE_KNOWN };
 

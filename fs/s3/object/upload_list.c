@@ -2,7 +2,7 @@
  * uploads of the bucket and keeps the smallest behind the marker. */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* UploadPart and UploadPartCopy. The part's slot is emptied, and the data and the table entry are
  * written; one publication then shows all of it. Parts that other requests publish meanwhile are
  * kept, because the file layer replays these changes on the newest version. */
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 #include "vfs/vfs_uploads.h"
 
 #include <limits.h>

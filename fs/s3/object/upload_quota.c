@@ -1,4 +1,4 @@
-/* Quota credits: the amount by which a multipart upload may exceed a quota (upload.h).
+/* Quota credits: the amount by which a multipart upload may exceed a quota (multipart_upload.h).
  *
  * Parts count against quotas as they arrive, but an upload may use the space of the object that it
  * will replace. A step that a quota refuses is therefore tried again with a credit:
@@ -8,7 +8,7 @@
  *
  * So the objects fit into a quota, and objects and uploads together exceed it by no more than the
  * replaced objects. A version frees no space, and neither does a file with other hard links. */
-#include "s3/object/upload.h"
+#include "s3/object/multipart_upload.h"
 
 #include "vfs/vfs_uploads.h"
 

@@ -6,7 +6,7 @@
 #include "s3/versions/versioned.h"
 #include "fs/core/store/keys.h"
 #include "fs/core/store/xattr_list.h"
-#include "vfs/vfs_expendable.h"
+#include "vfs/vfs_empty_dir_pruning.h"
 
 /*   BUCKET    checks that the bucket's name still refers to the same directory
  *   SETTINGS  reads the bucket's settings again; if that fails, the request ends here

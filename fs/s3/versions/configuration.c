@@ -1,9 +1,9 @@
 /* A bucket's versioning and object lock settings (vfs/bucket_settings.h), and the removal of a
  * bucket that has had them. */
-#include "s3/versions/lock_text.h"
+#include "s3/versions/object_lock_parser.h"
 #include "s3/versions/versioned.h"
 #include "vfs/trusted_clock.h"
-#include "vfs/vfs_annex.h"
+#include "vfs/vfs_hidden_bucket_dirs.h"
 
 struct step {
     struct s3_request *request;
@@ -220,8 +220,8 @@ static void removal_on_annex_removed(void *arg, const struct vfs_result *result)
     removal->done(removal->arg, &(struct vfs_result){0});
 }
 
-/* Removes the hidden directory of uploads (vfs_annex.h) of a removed bucket. If the bucket had
- * settings, rmdir has done that already. */
+/* Removes the hidden directory of uploads (vfs_hidden_bucket_dirs.h) of a removed bucket. If the
+ * bucket had settings, rmdir has done that already. */
 static void removal_on_removed(void *arg, const struct vfs_result *result)
 {
     struct removal *removal = arg;

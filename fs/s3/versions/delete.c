@@ -5,7 +5,7 @@
  * only one of several clients deletes an object. A marker that the request names is judged as an
  * empty object without an ETag. */
 #include "fs/core/store/keys.h"
-#include "s3/versions/lock_text.h"
+#include "s3/versions/object_lock_parser.h"
 #include "s3/versions/versioned.h"
 
 static void removal_inspect(struct s3_version_delete *removal);

@@ -1,12 +1,12 @@
 /* One page of ListObjectVersions in a versioned bucket. It has the rest of the marker's key, and
- * then the histories that the walk finds (bucket/walk.h). Each version on the page is inspected for
- * its ETag: the current one as the visible file, so that ListObjects agrees.
+ * then the histories that the walk finds (bucket/listing_walk.h). Each version on the page is
+ * inspected for its ETag: the current one as the visible file, so that ListObjects agrees.
  *
  * A page ends with a marker like ID-PLACE. The *place* of a version is its order in the key's list,
  * so the next page begins behind it even if that version has been deleted. If a mount has made an
  * old version current, that was listed first, and the marker ends with its order too. */
 #include "http/headers.h"
-#include "s3/bucket/walk.h"
+#include "s3/bucket/listing_walk.h"
 #include "s3/versions/versioned.h"
 
 #include "wire/messages.h"

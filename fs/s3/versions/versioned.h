@@ -31,7 +31,8 @@ void s3_require_lock(struct s3_request *request, struct vfs_node *bucket, s3_ste
 /* Removes the request's bucket if it has neither entries nor versions, and then its settings. */
 void s3_bucket_remove(struct s3_request *request, vfs_done_fn *done, void *arg);
 
-/* ---- inspect.c: these end the request if a version is missing or is a delete marker ---- */
+/* ---- version_lookup.c: these end the request if a version is missing or is a delete marker ----
+ */
 
 /* Like vfs_inspect() or vfs_inspect_open() of the request's key, for its versionId if it has one.
  * Adds the headers that describe the version. */
@@ -47,7 +48,7 @@ const char *s3_version_text(struct s3_request *request, const struct version_id 
 /* Ends a request that has named a delete marker, or has found one as the current version. */
 void s3_fail_marker(struct s3_request *request, const struct object_version *marker);
 
-/* ---- store.c ---- */
+/* ---- version_write.c ---- */
 
 /* Returns the extended attribute that preserves a file's ETag in a clone, for `on_adoption`. The
  * ETag of a large file from a mount is derived from its FILEID, which a clone does not share. */
@@ -66,7 +67,7 @@ void s3_version_install(struct s3_writer *writer, const struct vfs_placement *pl
 void s3_version_set(struct s3_request *request, const struct vfs_attributes *attributes,
                     vfs_done_fn *done, void *arg);
 
-/* ---- lock.c ---- */
+/* ---- object_lock.c ---- */
 
 /* Reads the x-amz-object-lock-* headers into metadata->lock. Ends the request and returns false if
  * they are invalid, or if the object cannot be locked. */
@@ -141,7 +142,7 @@ bool s3_version_read(const char *text, struct version_id *ret);
 /* Returns the NextVersionIdMarker of a page that ends with `last`. */
 const char *s3_versions_marker(struct s3_request *request, const struct s3_listed *last);
 
-/* ---- turns.c ---- */
+/* ---- key_change_queue.c ---- */
 
 /* Like versions_change() in the request's bucket, after this node's earlier changes of the key.
  * `key` and the pointers in `change` must last until `done`. */

@@ -140,7 +140,7 @@ bool imports_have_unlisted(const struct versioning *op);
  * the version list, so that the file gets deleted. */
 void imports_trash_unlisted(struct versioning *op);
 
-/* ---- change_labels.c ---- */
+/* ---- change_lock_xattrs.c ---- */
 void versioning_label(struct versioning *op);
 void versioning_unlabel(struct versioning *op);
 

@@ -5,7 +5,7 @@
 #include "vfs/versions/change.h"
 
 #include "fs/core/quotas/quotas.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 
 static void close_given_file(struct versioning *op)
 {

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_VFS_VERSIONS_KEY_STATE_H
 
 #include "vfs/versions/list.h"
-#include "vfs/vfs_annex.h"
+#include "vfs/vfs_hidden_bucket_dirs.h"
 #include "vfs/vfs_priv.h"
 
 struct key_state;
@@ -70,13 +70,13 @@ int key_state_note(struct key_state *state, const struct vfs_result *result);
 /* Like key_state_note(), for a call on an S3 version's data file: -ENOENT becomes -EIO (lost). */
 int key_state_note_data(struct key_state *state, const struct vfs_result *result);
 
-/* ---- times.c ---- */
+/* ---- timestamp_estimate.c ---- */
 
 /* Estimates when the file at an S3 object's path was written or removed, into state->file, if its
  * version list does not record that. May call `done` before returning. */
 void key_state_estimate_times(struct key_state *state, key_step_fn *done);
 
-/* ---- stamps.c ---- */
+/* ---- version_id_xattr.c ---- */
 
 /* Decodes from a file's `xattrs` which version of the S3 object `key` it holds; zeroes if none. */
 struct version_stamp version_stamp_find(const struct vfs_node *bucket, const char *key,

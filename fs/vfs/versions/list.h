@@ -70,7 +70,8 @@ struct visible_file {
     struct toystore_op version; /* the file's vfs_result.version; zero for a directory or no file */
     uint64_t size;
     bool has_other_names;
-    /* Estimates from times.c, set only if the version list does not explain the path's state. */
+    /* Estimates from timestamp_estimate.c, set only if the version list does not explain the path's
+     * state. */
     int64_t placed_ns; /* latest time at which the file can have been written or removed */
     int64_t added_ns;  /* creation time that S3 listings show for this version */
     /* S3 version ID in the file's stamp xattr; zero without one for this key. */

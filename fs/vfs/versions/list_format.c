@@ -9,7 +9,7 @@
 
 #include "base/byte_order.h"
 #include "base/hash.h"
-#include "fs/core/store/encode.h"
+#include "fs/core/store/op_id_encoding.h"
 #include "fs/core/store/xattr_list.h"
 
 #include <stdio.h>

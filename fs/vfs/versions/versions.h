@@ -15,9 +15,9 @@
 #define TOYSTORE_FS_VFS_VERSIONS_VERSIONS_H
 
 #include "base/arena.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "vfs/bucket_settings.h"
-#include "vfs/reply.h"
+#include "vfs/result_copy.h"
 #include "vfs/vfs_install.h"
 
 /* The extended attribute that marks the implicit directories of a restored version's path. */

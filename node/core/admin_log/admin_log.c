@@ -8,7 +8,7 @@
 #include "core/admin_log/admin_log_priv.h"
 
 #include "core/ask/ask_priv.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #define TOYSTORE_CORE_ADMIN_LOG_H
 
 #include "core/rpc/rpc.h"
-#include "rules/admin_list.h"
+#include "rules/admin_change_log.h"
 
 #define META_ADMIN_LOG "admin-log"
 
@@ -20,7 +20,7 @@ void admin_log_handle(struct core *core, const struct rpc_request *request);
 /* Logs, with an unknown outcome, the changes that commands announced before they disconnected. */
 void admin_log_on_closed(struct core *core);
 
-/* ---- changes that nodes make by themselves (own_changes.c) ---- */
+/* ---- changes that nodes make by themselves (automatic_change_entries.c) ---- */
 
 /* Enables logging of the changes that nodes make without a command: cluster creation, new layouts
  * and early snapshot expiry. Without this call, only the changes of commands are logged. */

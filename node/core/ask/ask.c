@@ -3,7 +3,7 @@
  *
  * Enters from: raw.c, and who asks inside this node. Leaves to: ask_put.c, coord_get.c,
  * coord_list.c, coord_store.c, coord_sync.c. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/ask/ask_priv.h"
 #include "core/view/view.h"
 #include "rules/loss_list.h"

@@ -13,7 +13,7 @@ void asks_free(struct asks *asks);
  * from inside; the result is borrowed until it returns. `session` zero: this node's. */
 void ask(struct core *core, const struct toystore_request *request, const struct session *session,
          ask_done_fn *done, uint64_t handle);
-/* The same for simple ones too; how long they take is counted (ask_latency.c). */
+/* The same for simple ones too; how long they take is counted (request_latency_stats.c). */
 void ask_any(struct core *core, const struct toystore_request *request,
              const struct session *session, ask_done_fn *done, uint64_t handle);
 

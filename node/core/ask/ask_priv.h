@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_CORE_ASK_PRIV_H
 #define TOYSTORE_CORE_ASK_PRIV_H
 
-#include "base/log_limit.h"
+#include "base/log_rate_limit.h"
 #include "core/ask/ask.h"
 #include "core/coord/coord_priv.h"
 
@@ -18,7 +18,7 @@ struct asks {
     struct pool puts, raws, clients, timed, pasts, past_looks, gates, visits;
     struct ask_times times[ASK_KINDS];
     struct map lines; /* session and key -> struct ask_line */
-    struct pool open_calls; /* this and the next two: failed_calls.c */
+    struct pool open_calls; /* this and the next two: failed_call_log.c */
     struct log_limit failures;
     struct timer failures_timer;
     uint64_t unsure_puts; /* that succeeded, but cannot tell whether they created their key */
@@ -40,7 +40,7 @@ void raw_ask(struct core *core, const struct toystore_request *request,
              const struct session *session, ask_done_fn *done, uint64_t handle);
 
 /* GET_AT and LIST_AT of the logical time in op.sequence. The caller checks that it is kept.
- * Transient files are omitted unless the snapshot is `complete` (rules/retention.h). */
+ * Transient files are omitted unless the snapshot is `complete` (rules/snapshot_retention.h). */
 void ask_snapshot(struct core *core, const struct toystore_request *request, bool complete,
                   ask_done_fn *done, uint64_t handle);
 

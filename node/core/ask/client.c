@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/retire/commands.h"
-#include "core/state/load.h"
+#include "core/retire/command_sessions.h"
+#include "core/state/load_counters.h"
 #include "rules/access_scope.h"
 #include "wire/client.h"
 

@@ -4,7 +4,7 @@
 #define TOYSTORE_CORE_RAW_H
 
 #include "core/ask/ask_priv.h"
-#include "rules/parent.h"
+#include "rules/parent_dir_check.h"
 #include "rules/rename_intent.h"
 #include "wire/page_cursor.h"
 
@@ -28,7 +28,7 @@ struct raw {
     unsigned tries;
     char message[200];
 
-    /* on the way to the key (raw_walk.c) */
+    /* on the way to the key (path_rpc_resolution.c) */
     struct slice path;               /* as the caller names the key */
     size_t walked;                   /* so many bytes of it have been looked up; 0: it is the key */
     struct slice prefix;             /* below which the next component stands */
@@ -50,7 +50,7 @@ struct raw {
         bool is_known;
         uint64_t bytes, files;
         bool has_other_names;
-    } replaced; /* the usage that the request frees (raw_usage.c) */
+    } replaced; /* the usage that the request frees (path_rpc_quota_usage.c) */
 
     /* a get of a file whose content is in chunks */
     struct toystore_version shown; /* the reference; then the file */
@@ -108,7 +108,7 @@ void raw_walk_continue(struct core *core, struct raw *raw);
 /* What was found is being renamed: it is looked at again, soon. False: it is not. */
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version);
 
-/* ---- raw_delegate.c: changes that only the file layer can make. If one of the predicates holds,
+/* ---- path_rpc_to_fs.c: changes that only the file layer can make. If one of the predicates holds,
  * the request moves to RAW_FILES. ---- */
 /* Would a file or directory that the put creates now inherit from its parent? */
 bool raw_inherits(const struct raw *raw);
@@ -121,7 +121,7 @@ bool raw_met_record(const struct raw *raw, const struct toystore_result *result)
 bool raw_matches_record(const struct raw *raw, const struct toystore_version *found);
 void raw_delegate(struct core *core, struct operation *operation);
 
-/* ---- raw_usage.c ---- */
+/* ---- path_rpc_quota_usage.c ---- */
 /* Returns true if a put must pass RAW_MEASURE. */
 bool raw_needs_measure(const struct core *core, const struct raw *raw);
 void raw_measure(struct core *core, struct operation *operation);

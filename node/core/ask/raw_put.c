@@ -3,7 +3,7 @@
  * as NAME.restored-... if its name is taken. A directory that the put has created or restored is a
  * new name too, so its parent is checked in the same way. */
 #include "core/ask/raw.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "rules/delegation.h"
 #include "rules/key_suffix.h"
 

@@ -2,7 +2,7 @@
  *
  * A *view* is the live tree or one snapshot. A set of views is a bit mask, so one pass over the
  * store checks them all. A *suspect* is something wrong that every pass so far has seen.
- * Functions that are marked "In a job" may block; see jobs.c. */
+ * Functions that are marked "In a job" may block; see background_sort_jobs.c. */
 #ifndef TOYSTORE_CORE_CHECK_PRIV_H
 #define TOYSTORE_CORE_CHECK_PRIV_H
 
@@ -10,14 +10,14 @@
 #include "core/check/directory_table.h"
 #include "core/coord/coord.h"
 #include "core/state/operation.h"
-#include "core/state/scratch_job.h"
+#include "core/state/scratch_file_job.h"
 #include "core/state/state.h"
-#include "rules/annex.h"
-#include "rules/history_settings.h"
-#include "rules/interruption.h"
+#include "rules/hidden_bucket_dirs.h"
+#include "rules/snapshot_settings.h"
+#include "rules/check_resume_limit.h"
 #include "rules/key.h"
 #include "rules/old_versions.h"
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 #define KEY_LAST_CHECK    ".toystore/config/check"
 #define KEY_CHECK_ATTEMPT ".toystore/config/check-attempt"
@@ -32,7 +32,7 @@ struct check_retry {
     uint64_t until_us;
 };
 
-/* ---- views.c ---- */
+/* ---- snapshot_visibility.c ---- */
 
 struct snapshot_views {
     /* Copy of the snapshot settings, with only the sealed snapshots. */
@@ -124,7 +124,7 @@ void stream_take(struct core *core, struct check *check, enum stream_id id, stru
 /* Returns the number of copies or shards that the key should have. */
 unsigned scanned_wanted(const struct core *core, const struct scanned *scanned);
 
-/* ---- fetch.c: the values of pages, and of copies of old versions ---- */
+/* ---- extent_page_fetch.c: the values of pages, and of copies of old versions ---- */
 
 enum fetch_state { FETCH_WAITS, FETCH_DONE, FETCH_UNREADABLE };
 
@@ -161,8 +161,9 @@ void directories_note_location(struct check *check, struct slice key,
 /* In a job (may block): builds the directory graph, computes each node's `reached` and `in_scope`,
  * counts the files, and notes the directories that are unreachable or have several names. */
 void directories_resolve(struct check *check);
-/* In a job (may block): finds the annex of this kind (a hidden directory, rules/annex.h) of the
- * directory with the key prefix `owner_prefix`. Returns false if there is none. */
+/* In a job (may block): finds the annex of this kind (a hidden directory,
+ * rules/hidden_bucket_dirs.h) of the directory with the key prefix `owner_prefix`. Returns false if
+ * there is none. */
 bool directories_find_annex(struct directory_table *table, struct slice owner_prefix,
                             enum annex_kind kind, struct directory_node *ret);
 /* In a job: writes the path that `node` has in one of `views`, by preference the live tree, and
@@ -171,7 +172,7 @@ view_set directory_path(struct directory_table *table, struct directory_node nod
                         struct buf *out);
 void directories_free(struct directories *directories);
 
-/* ---- versions.c: version lists and their data files ---- */
+/* ---- s3_object_versions.c: version lists and their data files ---- */
 
 /* Records the live version of a directory entry, if it may be an S3 version list or data file. */
 void versions_note_entry(struct directories *directories, const struct version *entry);
@@ -209,7 +210,7 @@ struct reference reference_of(struct slice value);
  * SORTER_REFERENCES, each with only the views that reach its directory. */
 void references_sort(struct check *check);
 
-/* ---- names.c ---- */
+/* ---- directory_entry_scan.c ---- */
 
 /* Opens the scan of directory entries in check->name_range, after the key `after` unless that is
  * empty. */
@@ -272,7 +273,7 @@ enum stream_state extents_next_part(struct core *core, struct check *check, enum
 /* Frees the parts of the current file, and clears their sorters. */
 void file_parts_free(struct check *check);
 
-/* ---- files.c ---- */
+/* ---- file_record_scan.c ---- */
 
 /* A directory entry whose old version is stored in a chunk of the file. */
 struct needed_copy {
@@ -330,7 +331,7 @@ bool version_is_recent(const struct core *core, const struct version *version, u
 void links_compare(const struct core *core, struct check *check, struct slice key,
                    const struct version *record);
 
-/* ---- suspects.c ---- */
+/* ---- suspected_problems.c ---- */
 
 struct suspect {
     enum check_kind kind;
@@ -379,7 +380,7 @@ bool suspect_record_is_name(struct sorter_record record);
 struct suspect suspect_of(struct sorter_record record);
 void suspects_clear(struct check *check);
 
-/* ---- silent_mounts.c ---- */
+/* ---- unresponsive_writers.c ---- */
 
 /* A session that has created, or last written, the record of a file without a name. */
 struct file_writer {
@@ -432,11 +433,11 @@ void check_get(struct core *core, const char *key, ask_done_fn *done, uint64_t h
 void check_put(struct core *core, const char *key, struct slice value, ask_done_fn *done,
                uint64_t handle);
 
-/* ---- jobs.c ---- */
+/* ---- background_sort_jobs.c ---- */
 
 enum sorter_id {
     SORTER_DIRECTORIES, /* input for building the directory graph */
-    /* Old versions of directories that are stored in chunks; see names.c. */
+    /* Old versions of directories that are stored in chunks; see directory_entry_scan.c. */
     SORTER_COPIED_DIRECTORIES,
     SORTER_FOUND_REFERENCES, /* entries that refer to files, in scan order */
     SORTER_REFERENCES,       /* entries that refer to files, sorted by FILEID */
@@ -560,7 +561,7 @@ void slot_release(struct core *core, struct check *check);
 /* Deletes the checkpoints that have become too old. Call it periodically. */
 void slots_clean(struct core *core);
 
-/* ---- run.c ---- */
+/* ---- check_state_machine.c ---- */
 
 struct check {
     struct operation operation;
@@ -656,7 +657,7 @@ void check_continue(struct core *core, struct check *check);
 void check_release(struct core *core, struct check *check);
 bool check_may_write(const struct check *check, const struct session *session);
 
-/* ---- waiting.c ---- */
+/* ---- request_retry.c ---- */
 
 /* Schedules a call of check_continue() at `at_us`, never within the current step. */
 void check_wake(struct core *core, struct check *check, uint64_t at_us);

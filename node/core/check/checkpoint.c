@@ -7,7 +7,7 @@
  * saved or loaded costs only the work that it would have kept. */
 #include "core/check/check_priv.h"
 
-#include "base/image.h"
+#include "base/struct_serializer.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 

@@ -3,8 +3,8 @@
  * table that it builds from them (directory_table.h). */
 #include "core/check/check_priv.h"
 
-#include "rules/annex.h"
-#include "rules/fork.h"
+#include "rules/hidden_bucket_dirs.h"
+#include "rules/diverged_record_merge.h"
 
 enum { VERSION_ENTRIES_BYTES_MAX = 4096 };
 
@@ -280,7 +280,8 @@ bool directories_find_annex(struct directory_table *table, struct slice owner_pr
     return is_found;
 }
 
-/* Marks the annexes of `owner` (rules/annex.h). Snapshots are read for versions, not for uploads.
+/* Marks the annexes of `owner` (rules/hidden_bucket_dirs.h). Snapshots are read for versions, not
+ * for uploads.
  */
 static void mark_annexes(struct directory_table *table, const struct directory_node *owner)
 {

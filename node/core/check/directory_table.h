@@ -8,7 +8,7 @@
 #ifndef TOYSTORE_CORE_CHECK_DIRECTORY_TABLE_H
 #define TOYSTORE_CORE_CHECK_DIRECTORY_TABLE_H
 
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "wire/types.h"
 
 /* A set of views of the tree. Bit i is snapshot i of the check's settings; VIEW_LIVE is the live
@@ -32,7 +32,8 @@ struct edge {
     enum edge_role role;
 };
 
-/* A live directory entry that may be an S3 version list or data file (rules/annex.h). */
+/* A live directory entry that may be an S3 version list or data file (rules/hidden_bucket_dirs.h).
+ */
 struct version_entry {
     uint64_t rdev;
     uint64_t digest; /* hash of the entry's op id */

@@ -5,7 +5,7 @@
  * missed a name because of a rename leaves none. */
 #include "core/check/check_priv.h"
 
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 
 /* So long the creator of a file may take from the put of its record to that of its name. */
 #define NAME_DUE_US (120 * 1000000ULL)

@@ -1,9 +1,9 @@
 /* lost_files: adds the lost files that a check has found to the record of losses, once each; see
- * reported_files.h. */
+ * reported_lost_files.h. */
 #include "core/check/check_priv.h"
 
 #include "core/ask/ask.h"
-#include "core/check/reported_files.h"
+#include "core/check/reported_lost_files.h"
 #include "core/losses/losses.h"
 
 enum { ID_SIZE = REPORTED_ID_SIZE, IDS_MAX = REPORTED_IDS_MAX };

@@ -3,10 +3,10 @@
  * as corrupt; if not even its key can be read, the request fails. */
 #include "core/check/check_priv.h"
 
-#include "core/repair/body_status.h"
+#include "core/repair/chunk_damage_status.h"
 #include "core/replica/tree.h"
 #include "core/rpc/rpc_priv.h"
-#include "core/state/body_store.h"
+#include "core/state/chunk_body_store.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
 

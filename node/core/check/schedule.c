@@ -10,12 +10,12 @@
 
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/move.h"
-#include "core/move/survey.h"
+#include "core/move/tolerance_survey.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
-#include "rules/fork.h"
+#include "rules/diverged_record_merge.h"
 #include "wire/values.h"
 
 #define META_CHECK_SINCE "check_since"

@@ -3,7 +3,7 @@
 #define TOYSTORE_CORE_COORD_PRIV_H
 
 #include "base/slab.h"
-#include "core/coord/causes.h"
+#include "core/coord/failure_causes.h"
 #include "core/coord/coord.h"
 #include "core/members/quorum_setting.h"
 #include "core/rpc/rpc.h"
@@ -34,7 +34,7 @@ struct coord {
     struct map led;   /* key -> struct key_led */
     struct map tried; /* op -> struct op: what a caller's op was first asked with */
     struct list tried_order;
-    struct map read_loads; /* node id -> struct read_load (get/read_load.c) */
+    struct map read_loads; /* node id -> struct read_load (get/replica_read_load.c) */
     unsigned hedge_debt;   /* see may_hedge() in get/coord_fetch.c */
     struct map last; /* session and key, hashed -> struct last_put (coord_last.c) */
     struct list last_order;
@@ -43,9 +43,9 @@ struct coord {
     struct list own_order;
     size_t own_bytes;
     struct timer own_timer;
-    struct quota_relay *quota_relay; /* usage/quota_relay.c */
+    struct quota_relay *quota_relay; /* usage/quota_change_reports.c */
     struct quota_gathers *quota_gathers; /* usage/quota_gather.c */
-    struct sent_value *sent_values; /* put/sent_values.c */
+    struct sent_value *sent_values; /* put/delta_base_cache.c */
     struct relays *relays;          /* relay/relay_priv.h */
     struct {
         struct pool all;
@@ -57,7 +57,7 @@ struct coord {
     } witness_space; /* put/witness_space.c */
     struct list refused; /* requests that could not begin, to be answered from outside */
     struct timer refused_timer;
-    struct failure last_failure; /* causes.c */
+    struct failure last_failure; /* failure_causes.c */
     uint64_t uncoded_log_us; /* until then, the log does not repeat that shards cannot be stored */
 };
 

@@ -12,13 +12,14 @@
  * the lost keys as their names. A replica that does not answer may still have such a write, so the
  * Sync waits until its deadline, or until all replicas have answered that they lack what is left.
  *
- * For a file chunk, a witness counts only in place of data replicas that are down (stand_in.h).
+ * For a file chunk, a witness counts only in place of data replicas that are down
+ * (witness_failover.h).
  *
  * Enters from: ask.c. Leaves to: coord_get.c, coord_sync_repair.c, SYNC (replica_transfer.c). */
 #include "core/coord/coord_sync_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/relay/relay.h"
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 

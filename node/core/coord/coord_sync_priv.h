@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_CORE_COORD_SYNC_PRIV_H
 #define TOYSTORE_CORE_COORD_SYNC_PRIV_H
 
-#include "core/coord/causes.h"
+#include "core/coord/failure_causes.h"
 #include "core/coord/coord_priv.h"
 
 /* A replica of one or more of the Sync's keys, and the writes that it must make durable. */

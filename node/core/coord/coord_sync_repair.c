@@ -6,7 +6,7 @@
  * gets a Sync of its own, a *part*. A Sync of one key sends that key to the replicas that still
  * lack it, and so does not wait for hints, a catch-up or the filler's passes, which may take days.
  */
-#include "core/coord/chunk_copy.h"
+#include "core/coord/chunk_read_repair.h"
 #include "core/coord/coord_sync_priv.h"
 #include "core/view/view.h"
 

@@ -3,10 +3,10 @@
  * it is deleted or renamed. */
 #include "core/delegate/delegate_priv.h"
 
-#include "base/quote.h"
-#include "base/utc.h"
+#include "base/name_quoting.h"
+#include "base/utc_format.h"
 #include "rules/key_suffix.h"
-#include "rules/warning_line.h"
+#include "rules/health_warning_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* delegate: the holder's side of delegations (protocol/delegations.md#guarantees). A mount with -o
  * delegate works below a directory that it has just made without waiting for the replicas. Its node
  * answers from a table and publishes the changes in batches. The visitor's side is in
- * ask/ask_gate.c. */
+ * ask/delegation_recall.c. */
 #ifndef TOYSTORE_CORE_DELEGATE_H
 #define TOYSTORE_CORE_DELEGATE_H
 

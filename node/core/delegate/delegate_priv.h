@@ -185,12 +185,13 @@ struct delegations {
     struct backlog backlog;
     struct registration registration;
     struct conflicts *conflicts;
-    struct map unapplied; /* keys whose delegated puts never reached the replicas (unapplied.c) */
+    struct map
+        unapplied; /* keys whose delegated puts never reached the replicas (unapplied_puts.c) */
     struct restore *restore; /* running recreation of removed directories, or NULL */
     struct flush *flush;     /* running flush of all mounts before a snapshot, or NULL */
 };
 
-/* ---- route.c ---- */
+/* ---- request_routing.c ---- */
 
 enum route {
     ROUTE_DONE,         /* the request has been answered, or passed to the replicas */
@@ -203,7 +204,7 @@ enum route {
  * the first try. */
 enum route route_call(struct core *core, struct held_call *call);
 
-/* ---- calls.c ---- */
+/* ---- request_queue.c ---- */
 
 /* Schedules, for after the current step, a retry of the waiting requests and the freeing of ended
  * delegations. */
@@ -214,7 +215,7 @@ void calls_fail_for_space(struct core *core);
  * have timed out. */
 void call_finish(struct core *core, pool_handle handle, const struct toystore_result *result);
 
-/* ---- table.c ---- */
+/* ---- entry_cache.c ---- */
 
 /* Replaces *to with a copy of `from`. */
 void held_version_set(struct held_version *to, const struct toystore_version *from);
@@ -254,7 +255,7 @@ void table_path(const struct held_dir *dir, struct slice key, char text[PATH_TEX
 /* Returns the whole path of the entry `key` of `dir`, which the caller frees. */
 struct blob *table_whole_path(const struct held_dir *dir, struct slice key);
 
-/* ---- tree.c ---- */
+/* ---- delegation_lifecycle.c ---- */
 
 /* Returns true if `put` is a mkdir that can start a delegation now. */
 bool tree_may_begin(const struct core *core, const struct toystore_request *put);
@@ -281,7 +282,7 @@ bool trees_reap(struct core *core);
 /* Frees a delegated tree without waiting for its changes to be published. */
 void delegated_tree_free(struct delegations *all, struct tree *tree);
 
-/* ---- escape.c ---- */
+/* ---- tree_boundary.c ---- */
 
 /* Ends each delegation whose keys `put` would reveal outside its tree. Returns true while one of
  * them remains. */
@@ -289,7 +290,7 @@ bool escape_end_trees(struct core *core, const struct toystore_request *put);
 /* Returns true if `put` creates the record of a file of which no version has left this mount. */
 bool escape_is_private_record(const struct core *core, const struct toystore_request *put);
 
-/* ---- backlog.c ---- */
+/* ---- writeback_batches.c ---- */
 
 /* Returns the *barrier*: the number of the batch that will complete all changes made so far. */
 uint64_t backlog_barrier(const struct backlog *backlog);
@@ -308,7 +309,7 @@ void backlog_on_published(struct core *core, struct publication *publication, bo
 /* Completes the running batch, after restore_run(). */
 void backlog_on_restored(struct core *core);
 
-/* ---- publication.c ---- */
+/* ---- entry_writeback.c ---- */
 
 /* Starts to write one name to the replicas. Calls backlog_on_published() at the end, never before
  * it returns. */
@@ -316,7 +317,7 @@ void publication_start(struct core *core, struct publication *publication);
 /* Releases the put's share of the congestion window for retries, if it has one. */
 void publication_end_retry(struct core *core, struct publication *publication);
 
-/* ---- restore.c ---- */
+/* ---- directory_recreation.c ---- */
 
 /* Checks that the directories in backlog.written still exist, and recreates those that do not.
  * Then calls backlog_on_restored(), possibly before it returns. */
@@ -344,7 +345,7 @@ bool conflicts_exist(const struct core *core);
  * file it has become (KEY_DELEGATION_MOVED). */
 void conflicts_answer(struct core *core, const struct held_call *call);
 
-/* ---- unapplied.c ---- */
+/* ---- unapplied_puts.c ---- */
 
 /* Records that the delegated puts of `key` made so far will never reach the replicas. */
 void unapplied_add(struct core *core, struct slice key);
@@ -352,7 +353,7 @@ void unapplied_add(struct core *core, struct slice key);
 bool unapplied_includes(const struct core *core, struct slice key, struct toystore_op op);
 void unapplied_clear(struct delegations *all);
 
-/* ---- registration.c ---- */
+/* ---- mount_registration.c ---- */
 
 /* Writes, renews or deletes this mount's entry in KEY_DELEGATORS, as its delegations and conflict
  * files require. */

@@ -5,7 +5,7 @@
  *   IDLE       no pass works on it; the next Audit request starts one
  *   PROBED     its Merkle root is with the other replicas, which fence on receipt
  *   COMPARING  it is compared with one whose root differs, and differing keys are settled
- *   COMPARED   it agrees with a majority, and waits for the keys of replica/unsettled.h
+ *   COMPARED   it agrees with a majority, and waits for the keys of replica/unsettled_keys.h
  *   FINISHED   it is recorded as audited, and becomes IDLE
  *
  * A partition returns to IDLE unfinished if its view changes, or if a key cannot be settled.
@@ -13,7 +13,7 @@
  * it. An Audit request is answered when the pass ends, or after REPLY_MS with what is done so far.
  */
 #include "core/history/audit_priv.h"
-#include "core/replica/audited.h"
+#include "core/replica/snapshot_audit_progress.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CORE_AUDIT_H
 #define TOYSTORE_CORE_AUDIT_H
 
-#include "core/history/obstacle.h"
+#include "core/history/snapshot_delay_cause.h"
 #include "core/rpc/rpc.h"
 
 struct audit;
@@ -29,7 +29,7 @@ struct obstacle audit_obstacle(const struct core *core);
  * seconds. */
 bool audit_is_delayed(const struct core *core, struct obstacle *ret_obstacle);
 
-/* Starts the Paxos rounds that are due for the keys of replica/unsettled.h. */
+/* Starts the Paxos rounds that are due for the keys of replica/unsettled_keys.h. */
 void settler_run(struct core *core);
 /* Returns true if this replica has sloppy puts that a snapshot taken now would lack, and then
  * merges them into their registers without the usual delay. */

@@ -7,7 +7,7 @@
 #include "core/coord/coord.h"
 #include "core/history/audit_priv.h"
 #include "core/members/members.h"
-#include "core/replica/audited.h"
+#include "core/replica/snapshot_audit_progress.h"
 #include "core/replica/hint.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"

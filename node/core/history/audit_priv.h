@@ -60,7 +60,7 @@ struct audit {
     /* Why too few replicas had finished at the last poll; see audit_obstacle(). */
     struct obstacle obstacle;
 
-    /* settler.c */
+    /* pending_key_consensus.c */
     struct settler_round {
         struct blob *key; /* key that a Paxos round is settling; NULL: the slot is free */
         uint64_t accepts;
@@ -107,7 +107,7 @@ bool audit_reply_take(struct core *core, const struct rpc_answer *answer, node_i
 enum toystore_status audit_reply_status(const struct rpc_answer *answer,
                                         const struct audit_reply *reply);
 
-/* ---- settler.c ---- */
+/* ---- pending_key_consensus.c ---- */
 /* Sets blocked[p] for each partition with a key that must be settled before an audit up to `at_us`
  * can end. Returns true if rounds for such keys are running. */
 bool settler_blocks(struct core *core, uint64_t at_us, bool *blocked);

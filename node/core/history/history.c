@@ -2,7 +2,7 @@
  * requests. */
 #include "core/coord/quorum_call.h"
 #include "core/history/history_priv.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/view/view.h"
 #include "wire/reports.h"
 

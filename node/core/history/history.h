@@ -1,7 +1,7 @@
 /* history: snapshots (protocol/snapshots.md#definition). This folder reads and changes the
  * cluster's history settings, seals the automatic snapshots, takes and holds snapshots, checks
  * reads of them, and expires them. The versions themselves are kept by the replicas: see
- * rules/old_versions.h and core/replica/retained.h. */
+ * rules/old_versions.h and core/replica/retained_data.h. */
 #ifndef TOYSTORE_CORE_HISTORY_H
 #define TOYSTORE_CORE_HISTORY_H
 

@@ -6,10 +6,10 @@
 #include "core/coord/coord_priv.h"
 #include "core/history/audit.h"
 #include "core/history/history.h"
-#include "core/history/obstacle.h"
-#include "core/history/verify.h"
-#include "core/members/protocol.h"
-#include "rules/history_edit.h"
+#include "core/history/snapshot_delay_cause.h"
+#include "core/history/journal_verify.h"
+#include "core/members/protocol_version.h"
+#include "rules/snapshot_settings_edit.h"
 
 #define SECOND_US 1000000ull
 
@@ -127,7 +127,7 @@ const char *seal_member_name(const struct core *core, node_id id);
 /* Returns true if, in every partition, the replicas outside `nodes` are too few to choose a put. */
 bool seal_blocks_every_quorum(const struct core *core, const node_id *nodes, size_t count);
 
-/* ---- barrier.c, barrier_serve.c: making a sealed snapshot durable ---- */
+/* ---- durability_barrier.c, durability_barrier_serve.c: making a sealed snapshot durable ---- */
 
 /* Receives the result of barrier_begin(). `failure` is NULL if the snapshot is durable. */
 typedef void barrier_done_fn(struct core *core, uint64_t at_us, const struct obstacle *failure);
@@ -187,7 +187,7 @@ void history_call_value(struct core *core, struct history_call *call, struct sli
 void snapshot_read(struct core *core, struct history_call *call,
                    const struct toystore_request *request);
 
-/* ---- take.c, deferred.c ---- */
+/* ---- snapshot_creation.c, deferred_change_flush.c ---- */
 
 struct takes {
     struct list queue;
@@ -200,7 +200,7 @@ void takes_free(struct takes *takes);
  * once, never before it returns, also if a member does not answer. One call may run at a time. */
 void deferred_publish_all(struct core *core, void (*done)(struct core *core));
 
-/* ---- holds.c ---- */
+/* ---- snapshot_holds.c ---- */
 
 struct local_hold {
     pool_handle handle;

@@ -1,9 +1,9 @@
 /* history_report: writes the snapshot fields of `status` and the report "moments", from local
  * memory. */
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "core/history/history_priv.h"
-#include "core/replica/retained.h"
-#include "rules/warning_line.h"
+#include "core/replica/retained_data.h"
+#include "rules/health_warning_text.h"
 #include "wire/reports.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * forgotten versions; then the store is compacted, so that its log and old tables lose them too. A
  * node that was down or is interrupted does it when it next reads the settings. */
 #include "core/history/history_priv.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
  * a fixed time after that clock. The node that next changes the settings learns of the clock, and
  * so of the horizon (protocol/snapshot-sealing.md#absent-nodes). */
 #include "core/history/history_priv.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>

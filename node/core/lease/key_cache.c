@@ -7,12 +7,12 @@
 #include "core/lease/key_cache.h"
 #include "core/lease/grant.h"
 #include "core/lease/dir_cache.h"
-#include "core/lease/lease_report.h"
+#include "core/lease/external_cache_leases.h"
 
 #include "base/hash.h"
 #include "base/map.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/state/state.h"
 #include "core/view/view.h"
 #include "rules/key.h"
@@ -232,7 +232,7 @@ bool key_cache_count_hit(struct core *core, struct slice key)
     return renews;
 }
 
-/* ---- lease_report.h ---- */
+/* ---- external_cache_leases.h ---- */
 
 bool lease_report_find(const struct core *core, struct slice key, struct entry_lease *ret)
 {

@@ -5,8 +5,8 @@
 #include "core/losses/losses.h"
 
 #include "core/ask/ask_priv.h"
-#include "core/losses/acknowledged.h"
-#include "core/losses/torn_list.h"
+#include "core/losses/acknowledged_losses.h"
+#include "core/losses/torn_file_list.h"
 #include "core/members/members.h"
 #include "core/outbox/outbox.h"
 #include "core/view/view.h"

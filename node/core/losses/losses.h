@@ -2,8 +2,8 @@
  * (protocol/losses.md#recording-a-loss).
  *
  * A loss is *pending* until the cluster's record has it. A storage node keeps its pending losses in
- * its store; the process of a mount keeps them in a file (fs/embed/loss_spool.h). Both the pending
- * losses and the record, as this node has last read it, are health warnings. */
+ * its store; the process of a mount keeps them in a file (fs/embed/data_loss_spool.h). Both the
+ * pending losses and the record, as this node has last read it, are health warnings. */
 #ifndef TOYSTORE_CORE_LOSSES_H
 #define TOYSTORE_CORE_LOSSES_H
 
@@ -57,7 +57,7 @@ const struct loss_list *losses_pending(const struct core *core);
 /* Returns the cluster's record of losses as it was last read, or NULL if no read has succeeded
  * yet. */
 const struct loss_list *losses_recorded(const struct core *core);
-/* These return the state of acknowledged.c and of torn_list.c. */
+/* These return the state of acknowledged_losses.c and of torn_file_list.c. */
 struct acknowledged *losses_acknowledged(const struct core *core);
 struct torn_list *losses_torn(const struct core *core);
 /* Returns true if enough replicas of the record of losses are alive to update it. */

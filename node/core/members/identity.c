@@ -6,7 +6,7 @@
  *
  * Enters from boot, and from swim where others know better; leaves to the disk. */
 #include "core/members/identity.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 #include <stdlib.h>
 

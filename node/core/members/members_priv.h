@@ -50,7 +50,7 @@ struct member_entry {
     uint64_t trips_us[TRIPS_KEPT]; /* of pings that it answered */
     unsigned trip_count;           /* so far */
 
-    uint64_t stalled_until_us, refuses_until_us; /* coord/stand_in.c */
+    uint64_t stalled_until_us, refuses_until_us; /* coord/witness_failover.c */
     struct {
         uint64_t took_us, took_until_us; /* of its recent chunks; forgotten at that time */
         uint64_t avoided_until_us;
@@ -58,7 +58,7 @@ struct member_entry {
     } relay;           /* coord/relay/relay_choice.c */
     struct spoken spoken; /* negotiate.c */
 
-    /* progress.c */
+    /* rollback_detection.c */
     struct node_progress progress;      /* the highest counters that the member has sent */
     struct node_progress progress_told; /* those of this node that it has last reported as lost */
     bool progress_is_compared;          /* it has sent what it remembers to this process */

@@ -7,8 +7,8 @@
  */
 #include "core/merge/merge_task.h"
 
-#include "base/quote.h"
-#include "rules/annex.h"
+#include "base/name_quoting.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/key_suffix.h"
 #include "wire/messages.h"
 

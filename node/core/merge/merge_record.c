@@ -4,8 +4,8 @@
 #include "core/merge/merge_task.h"
 
 #include "rules/delegation.h"
-#include "rules/fork_file.h"
-#include "wire/file_names.h"
+#include "rules/diverged_file_compare.h"
+#include "wire/hard_link_list.h"
 
 #define STATE(name)      RECORD_##name
 #define TO(name)         (1u << RECORD_##name)

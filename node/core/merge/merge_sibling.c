@@ -2,11 +2,11 @@
  * replace what the name has, so this stores a sloppy put at the name's replicas itself. */
 #include "core/merge/merge_task.h"
 
-#include "base/quote.h"
-#include "core/members/protocol.h"
+#include "base/name_quoting.h"
+#include "core/members/protocol_version.h"
 #include "core/rpc/rpc.h"
 #include "core/view/view.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "wire/file_pieces.h"
 #include "wire/record.h"
 

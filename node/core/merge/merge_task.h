@@ -42,7 +42,7 @@ struct merge_task {
 
 enum merge_task_result { TASK_DONE, TASK_LOST, TASK_REPEAT, TASK_WAITS };
 
-/* The state of merge_receipt.c that outlasts a task. */
+/* The state of merge_completion_receipt.c that outlasts a task. */
 struct merge_receipts {
     bool is_due; /* true while the timer `busy` is set */
     struct timer busy;

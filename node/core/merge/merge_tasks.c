@@ -4,13 +4,13 @@
 #include "core/merge/merge_tasks.h"
 
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/merge/merge_task.h"
 #include "core/view/view.h"
-#include "rules/annex.h"
-#include "rules/fork.h"
-#include "rules/fork_file.h"
-#include "wire/file_names.h"
+#include "rules/hidden_bucket_dirs.h"
+#include "rules/diverged_record_merge.h"
+#include "rules/diverged_file_compare.h"
+#include "wire/hard_link_list.h"
 
 #include <stdlib.h>
 

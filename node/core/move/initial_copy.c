@@ -8,9 +8,9 @@
 
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
-#include "core/replica/audited.h"
+#include "core/replica/snapshot_audit_progress.h"
 #include "core/replica/replica_priv.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/tree.h"
 #include "core/view/holders.h"
 #include "rules/key.h"

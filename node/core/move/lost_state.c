@@ -3,7 +3,7 @@
  * move_recover.c brings them back. Where no replica can have the lost writes, the node records a
  * loss. */
 #include "core/losses/losses.h"
-#include "core/losses/torn_list.h"
+#include "core/losses/torn_file_list.h"
 #include "core/members/identity.h"
 #include "core/move/move_priv.h"
 #include "core/replica/replica.h"

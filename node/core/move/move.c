@@ -5,7 +5,7 @@
 #include "core/admin_log/admin_log.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move_priv.h"
 

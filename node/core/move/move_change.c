@@ -9,11 +9,11 @@
 
 #include "core/losses/losses.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/move_priv.h"
 #include "core/move/quorum_change.h"
 #include "core/version/negotiate.h"
-#include "core/view/lineage.h"
+#include "core/view/history_divergence.h"
 
 enum { FORWARD_TIMEOUT_MS = 20000 }; /* longer than the survey before a forced removal */
 enum { PING_TIMEOUT_MS = 3000 };
@@ -288,7 +288,8 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
     if (member && !member->storing)
         return refuse(refusal, TOYSTORE_INVALID,
                       "that member stores no data and needs no removal; just stop it");
-    if (in->force && lineage_has_divergence(core, id)) /* it is kept out, so gossip shows it as dead */
+    if (in->force &&
+        lineage_has_divergence(core, id)) /* it is kept out, so gossip shows it as dead */
         return refuse(refusal, TOYSTORE_CONFLICT, STILL_RUNNING);
     if (in->force && gone_is(core, id)) {
         snprintf(message, 120, "the member is already permanently removed");

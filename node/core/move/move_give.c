@@ -1,9 +1,9 @@
 /* move_give: hands over the partitions of which this node is no longer a replica
  * (protocol/rebalancing.md#finishing-and-cleaning-up), once every replica has caught up. An attempt
  * compares the partition with each replica, and sends the sloppy puts and immutable keys that the
- * replica lacks. move_drop.c then deletes exactly what was compared. If only dead replicas are
- * waited for, the others are compared and nothing is deleted: the data then has another home, and a
- * node that is being decommissioned may be stopped. */
+ * replica lacks. partition_deletion.c then deletes exactly what was compared. If only dead replicas
+ * are waited for, the others are compared and nothing is deleted: the data then has another home,
+ * and a node that is being decommissioned may be stopped. */
 #include "core/move/move_give.h"
 
 #include "core/replica/replica.h"

@@ -1,5 +1,5 @@
 /* move_give: the state for handing over the partitions of which this node is no longer a replica.
- * move_give.c compares them with their replicas, and move_drop.c deletes them. */
+ * move_give.c compares them with their replicas, and partition_deletion.c deletes them. */
 #ifndef TOYSTORE_CORE_MOVE_GIVE_H
 #define TOYSTORE_CORE_MOVE_GIVE_H
 
@@ -31,7 +31,7 @@ struct give {
     bool changed; /* true if a key has changed since the comparison, or could not be stored */
     /* Key whose local copy is corrupt -> number (size_t) of replicas that lack it. */
     struct map corrupt;
-    /* move_drop.c */
+    /* partition_deletion.c */
     struct pace_step step; /* pacer step that throttles the deletion of a page of keys */
     struct give_item page[GIVE_PAGE_MAX];
     size_t page_count, page_limit;

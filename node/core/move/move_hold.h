@@ -67,7 +67,8 @@ static inline bool hold_merges(const struct hold *hold)
 uint32_t hold_gone(const struct core *core, const struct hold *hold); /* mask of its members */
 void hold_end(struct core *core, struct hold *hold, unsigned again_ms);
 void hold_done(struct core *core, struct hold *hold);
-/* move_fork.c: returns true if it has merged `theirs` into `work`, and false if ballots decide. */
+/* diverged_partition_merge.c: returns true if it has merged `theirs` into `work`, and false if
+ * ballots decide. */
 struct replica_work;
 bool hold_merge_fork(struct core *core, const struct hold *hold, const struct take *take,
                      struct replica_work *work, const struct record *theirs);

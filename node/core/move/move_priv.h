@@ -4,7 +4,7 @@
 
 #include "core/coord/coord.h"
 #include "core/move/move.h"
-#include "core/move/survey.h"
+#include "core/move/tolerance_survey.h"
 #include "core/state/state.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
@@ -81,10 +81,10 @@ struct move {
         uint32_t marked_layout; /* the newest one whose partitions were made to recover */
     } set_back;
     bool has_recorded_loss;
-    /* move_fork.c */
+    /* diverged_partition_merge.c */
     uint64_t merges; /* begun since the start */
     bool is_merging; /* until no partition is recovering */
-    struct expect *expect; /* expect.c; NULL until its first round */
+    struct expect *expect; /* cluster_bootstrap.c; NULL until its first round */
     /* move_choose.c */
     bool proposing;
     struct blob *proposal;
@@ -92,7 +92,7 @@ struct move {
     unsigned vain;          /* proposals in a row */
     struct pool quorum_changes; /* see quorum_change.c */
 
-    /* move_copies.c */
+    /* replication_factor_change.c */
     bool asking;            /* for the setting */
     uint64_t copies_at_us;  /* it is asked for again */
     uint32_t copies;        /* that are wanted; 0: as many as there are */
@@ -139,7 +139,7 @@ struct move {
     } recovery_wait;
     uint64_t merge_advanced_us; /* when `merging` last changed */
     bool gives_up_unsynced; /* until no partition is recovering: see move_resume() */
-    /* move_fence.c */
+    /* shutdown_epoch.c */
     struct fence {
         void (*done)(struct core *core); /* NULL: it has not begun */
         bool is_raised;
@@ -149,17 +149,17 @@ struct move {
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     uint32_t stripe;    /* that this node was asked for; 0: none */
-    struct surveys *surveys; /* survey.c */
+    struct surveys *surveys; /* tolerance_survey.c */
     /* move_give.c */
     struct gives *gives;
     struct hash128 *kept; /* a partition: its tree when all owners in reach had what it has */
 };
 
-/* expect.c */
+/* cluster_bootstrap.c */
 /* Polls the seeds, with --expect. Returns true when this node must create the cluster now. */
 bool expect_step(struct core *core);
 const char *expect_reason(const struct core *core); /* why it waits; NULL without --expect */
-/* move_fork.c */
+/* diverged_partition_merge.c */
 /* Has this replica stop serving the partition for the merge `fork`, and adds that to `batch`.
  * Returns true if it has not awaited a merge until now; the caller then restarts its recoveries. */
 bool move_fork_join(struct core *core, uint32_t partition, struct partition_fork fork,
@@ -193,7 +193,7 @@ const struct layout_member *draft_find(const struct draft *draft, node_id id); /
 struct layout *move_layout_of(const struct core *core, const struct draft *draft);
 void move_choose(struct core *core);
 bool move_proposes_first(const struct core *core);
-/* move_stripe.c */
+/* erasure_coding_change.c */
 /* Notes a request for the stripe `word`, or says in `message` why it is refused. */
 enum toystore_status move_stripe_request(struct core *core, struct slice word, char *message,
                                          size_t message_size);
@@ -208,7 +208,7 @@ bool move_stripe_postpone(const struct core *core, struct draft *draft, char *re
 /* The stripe of the next layout, if it has these members. */
 uint32_t move_stripe_next(const struct core *core, const struct layout_member *members,
                           size_t count, uint32_t copies);
-/* move_copies.c */
+/* replication_factor_change.c */
 /* Those of the next layout, if it has the members of `draft`. */
 struct copies move_copies_next(const struct core *core, const struct draft *draft);
 void move_copies_look(struct core *core); /* asks how many are wanted, when that is due */
@@ -222,12 +222,12 @@ bool move_witness_allows_copies(const struct core *core, uint32_t copies, char *
                                 size_t error_size);
 /* move_change.c */
 void move_changes_init(struct move *move);
-/* move_force.c */
+/* forced_node_removal.c */
 /* Returns OK, CONFLICT if the removal that was surveyed could lose data, or BUSY if that is not
  * known yet. */
 enum toystore_status move_force_judge(const struct core *core, const struct survey_result *result,
                                       char *message, size_t size);
-/* move_quorum.c */
+/* layout_quorum_guard.c */
 /* Returns false, with the reason, if some partition would lose its quorum without `leaver`, or with
  * `copies` replicas, because members are down. Either may be 0. */
 bool move_quorum_allows(const struct core *core, node_id leaver, uint32_t copies, char *reason,

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/move_priv.h"
 
 /* One mute partition in a round. */

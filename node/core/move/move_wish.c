@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/move_priv.h"
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"

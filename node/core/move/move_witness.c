@@ -1,6 +1,6 @@
 /* move_witness: when a witness may join the ring, and the changes that it forbids
  * (protocol/witnesses.md#placement). */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/move_priv.h"
 
 #include <stdio.h>

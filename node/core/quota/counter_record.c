@@ -3,7 +3,7 @@
  * Members may disagree on which nodes are reachable, so two nodes can be the counter in turn or at
  * once. Each put is therefore conditional, and a counter reads the record again once it is a few
  * seconds old. While puts fail, as on a full disk, the counter goes on in memory. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/quota/counter_priv.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* counter_schedule: decides when a quota's directory is counted, and runs the count. Reports keep
  * the usage current, so a recount only corrects it for the reports that were lost. It matters most
  * near the limit. protocol/quotas.md#recounts has the table of pauses. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/quota/counter_priv.h"
 
 #include <stdio.h>

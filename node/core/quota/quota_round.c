@@ -5,7 +5,7 @@
  *
  * Every replica of the list makes one round after its start. A cluster that has never had a quota
  * sends nothing. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/quota/counter_priv.h"
 
 enum { ROUND_PAUSE_MS = 60000, RETRY_MS = 2000 };

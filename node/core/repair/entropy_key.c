@@ -4,7 +4,7 @@
  * Enters from sync; leaves to the key's queue, rpc (TRANSFER), entropy_recheck.c, and sync_next. */
 #include "core/coord/lead.h"
 #include "core/repair/entropy_priv.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/sync.h"
 #include "core/rpc/transfer.h"

@@ -6,7 +6,7 @@
  *
  * A probe can only spare a comparison. Whatever it does not confirm becomes due at once: another
  * root or view, a recovering peer, an error or a timeout. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/repair/entropy_priv.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"

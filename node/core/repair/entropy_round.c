@@ -4,14 +4,14 @@
  *
  * On a node with many keys, a round stays *open* until a command has reported its result. The next
  * command joins an open round, so that an interrupted repair keeps its scrubs and its sweep. */
-#include "core/repair/body_status.h"
-#include "core/repair/chunk_use.h"
+#include "core/repair/chunk_damage_status.h"
+#include "core/repair/chunk_reference_search.h"
 #include "core/repair/entropy_priv.h"
-#include "core/repair/filler.h"
+#include "core/repair/chunk_refetch.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
-#include "core/state/body_store.h"
+#include "core/state/chunk_body_store.h"
 #include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"
 #include "rules/key.h"

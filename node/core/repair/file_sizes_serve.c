@@ -3,9 +3,9 @@
  * entry's put. The files are requested in index order. Each scan is longer if many of its entries
  * were wanted, and shrinks to a single entry if few were. */
 #include "core/coord/coord_priv.h"
-#include "core/repair/sum_serve.h"
+#include "core/repair/directory_usage_serve.h"
 #include "core/view/view.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/listing.h"
 
 enum {

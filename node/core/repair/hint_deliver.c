@@ -1,9 +1,9 @@
 /* A pass over the hints of one owner: some thousand are read from the disk and put in the order of
- * their partitions, so that one message takes several (hint_parcel.c). At most HINT_WINDOW parcels
- * are on their way, and fewer while there are clients (pace.h). Whatever says that the
+ * their partitions, so that one message takes several (hinted_handoff_batch.c). At most HINT_WINDOW
+ * parcels are on their way, and fewer while there are clients (pace.h). Whatever says that the
  * receiver cannot take more now ends the pass; the next round begins again.
  * Enters from hint_round.c (rounds, news of members) and from parcels that are over; leaves to
- * hint_parcel.c. */
+ * hinted_handoff_batch.c. */
 #include "core/replica/hint.h"
 #include "core/replica/hint_priv.h"
 #include "core/rpc/rpc.h"

@@ -4,9 +4,9 @@
 #include "core/repair/orphans.h"
 
 #include "core/members/members.h"
-#include "core/members/protocol.h"
-#include "core/repair/chunk_use.h"
-#include "core/retire/in_use.h"
+#include "core/members/protocol_version.h"
+#include "core/repair/chunk_reference_search.h"
+#include "core/retire/open_file_query.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
 

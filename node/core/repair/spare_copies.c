@@ -1,7 +1,7 @@
 /* spare_copies: see spare_copies.h. */
 #include "core/repair/spare_copies.h"
 
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/members/members.h"
 #include "core/state/state.h"
 #include "core/view/view.h"

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CORE_GRAVE_H
 #define TOYSTORE_CORE_GRAVE_H
 
-#include "core/replica/recount.h"
+#include "core/replica/index_recount.h"
 #include "core/replica/replica.h"
 
 #define META_GRAVE "grave/"
@@ -45,7 +45,7 @@ void grave_write(struct core *core, struct slice key, const struct grave *before
 void grave_follow(struct core *core, struct slice key, const struct grave *before,
                   const struct grave *after);
 
-/* See core/summary.h. */
+/* See core/shutdown_summary.h. */
 void graves_save(const struct core *core, struct buf *out);
 void graves_load(struct core *core, struct slice section);
 void graves_recount(struct core *core, recount_done_fn *on_first_page);

@@ -1,4 +1,4 @@
-/* hint_priv: what hint.c, hint_set.c, hint_deliver.c and hint_parcel.c share. */
+/* hint_priv: what hint.c, hint_set.c, hint_deliver.c and hinted_handoff_batch.c share. */
 #ifndef TOYSTORE_CORE_HINT_PRIV_H
 #define TOYSTORE_CORE_HINT_PRIV_H
 
@@ -98,7 +98,8 @@ void hint_remove(struct core *core, struct hint_owner *owner, struct slice key,
 void hint_pass(struct core *core, struct hint_owner *owner);
 void hint_queue_drop(struct hint_lane *lane);
 
-/* hint_parcel.c. False: there is no room for one more. hint_pump is called when it is over. */
+/* hinted_handoff_batch.c. False: there is no room for one more. hint_pump is called when it is
+ * over. */
 bool hint_parcel_start(struct core *core, struct hint_lane *lane);
 void hint_pump(struct core *core, struct hint_lane *lane);
 

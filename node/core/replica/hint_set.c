@@ -1,7 +1,7 @@
 /* A set of hashes: linear probing, entries move back when one leaves. */
 #include "core/replica/hint_priv.h"
 
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 
 #include <stdlib.h>
 

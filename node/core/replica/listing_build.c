@@ -2,7 +2,7 @@
  * repair. It walks the records in key order, and runs an operation on each key that writes its
  * rows, so it needs no care for concurrent writes. Each page ends with a commit of the next key,
  * which a restart reads. A page that fails is repeated. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/key.h"

@@ -6,7 +6,7 @@
  * siblings, which the coordinator reads with a get.
  *
  * A scan may stop early among removed rows. The page then ends there, even if it is empty. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/replica/replica_priv.h"
 #include "rules/key.h"
 

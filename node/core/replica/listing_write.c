@@ -1,5 +1,5 @@
 /* listing_write: adds the rows of the listing index to the batch of an operation on a key. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "rules/key.h"

@@ -3,9 +3,9 @@
  * read the old record and both write. Who wants it durable waits for the sync beside the queue: a
  * slow disk delays nobody else. Enters from replica_request.c and local callers; leaves to the disk
  * (core/state/disk.c). */
-#include "core/lease/name_log.h"
+#include "core/lease/dir_change_log.h"
 #include "core/lease/subscriptions.h"
-#include "core/replica/retained_priv.h"
+#include "core/replica/retained_data_priv.h"
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"

@@ -3,16 +3,16 @@
  * commit is asked for, as scans do that come after it: a newer era or a leadership that is noted
  * while an accept is on its way to the disk must see it, since its acknowledgement still counts.
  * What the disk then refuses is taken out again. */
-#include "core/members/forks.h"
-#include "core/replica/full_replica.h"
-#include "core/replica/retained_priv.h"
+#include "core/members/fork_detection.h"
+#include "core/replica/full_disk_deletes.h"
+#include "core/replica/retained_data_priv.h"
 #include "core/replica/tree.h"
-#include "core/replica/unsettled.h"
+#include "core/replica/unsettled_keys.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
-#include "rules/admin_list.h"
-#include "rules/annex.h"
-#include "rules/fork.h"
+#include "rules/admin_change_log.h"
+#include "rules/hidden_bucket_dirs.h"
+#include "rules/diverged_record_merge.h"
 #include "rules/loss_list.h"
 #include "rules/key.h"
 #include "rules/old_versions.h"

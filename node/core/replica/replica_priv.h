@@ -3,10 +3,10 @@
 #define TOYSTORE_CORE_REPLICA_PRIV_H
 
 #include "core/replica/grave.h"
-#include "core/replica/journal.h"
+#include "core/replica/recent_writes_journal.h"
 #include "core/replica/listing_index.h"
-#include "core/replica/received.h"
-#include "core/replica/recount.h"
+#include "core/replica/repair_data_flush.h"
+#include "core/replica/index_recount.h"
 #include "core/replica/replica.h"
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
@@ -15,8 +15,8 @@
 struct replica_key {
     struct blob *name;
     struct list waiting; /* replica_op.link; the first is the one that runs */
-    struct list aside;   /* gets that run beside it, while it waits (replica_wait.c), and who waits
-                            for a sync */
+    struct list aside;   /* gets that run beside it, while it waits (lease_recall_wait.c), and who
+                            waits   for a sync */
     bool waits;
     const struct replica_op *committing; /* the first one, while its commit is open */
     size_t unsynced; /* of those aside, who have written and wait for a sync */
@@ -27,7 +27,7 @@ struct replica_key {
  * READ: the same, and work only looks. */
 enum replica_depth { REPLICA_DECODED, REPLICA_RAW, REPLICA_READ };
 
-/* What an operation on an immutable key knows of the body (replica_body.c). */
+/* What an operation on an immutable key knows of the body (chunk_body_commit.c). */
 struct op_body {
     enum {
         BODY_NONE,             /* the stored record is no head */
@@ -114,13 +114,13 @@ void replica_run_raw(struct core *core, struct slice key, replica_work_fn *work,
 void replica_read(struct core *core, struct slice key, replica_work_fn *work, replica_work_fn *done,
                   uint64_t handle, uint64_t index);
 
-/* replica.c, replica_wait.c: an operation whose entry is loaded goes on: tells those who answer the
- * key from memory, then works. */
+/* replica.c, lease_recall_wait.c: an operation whose entry is loaded goes on: tells those who
+ * answer the key from memory, then works. */
 void replica_load(struct core *core, struct replica_op *op);
 void replica_work(struct core *core, struct replica_op *op);
 void replica_tell(struct core *core, struct replica_op *op);
 
-/* replica_body.c, for immutable keys, in the order of their use. */
+/* chunk_body_commit.c, for immutable keys, in the order of their use. */
 void replica_body_init(struct replica_op *op, const struct replica_incoming *incoming);
 /* Shows a stored record with a large value as a head. */
 void replica_body_loaded(struct core *core, struct replica_op *op);
@@ -129,7 +129,7 @@ void replica_body_prepare(struct core *core, struct replica_op *op);
 /* Adds the body change to the batch. After an error, nothing may be committed. */
 int replica_body_collect(struct core *core, struct replica_op *op);
 
-/* replica_from_index.c: what the index says of a damaged key. False: it goes on at once. */
+/* corrupt_record_recovery.c: what the index says of a damaged key. False: it goes on at once. */
 bool replica_ask_index(struct core *core, struct replica_op *op);
 /* With one owner a damaged record has no other copy: a put takes its place
  * (protocol/recovery.md#corrupt-keys). */
@@ -142,7 +142,7 @@ void replica_collect(struct core *core, struct replica_op *op);
 void replica_tree_follow(struct core *core, const struct replica_op *op);
 void replica_tree_undo(struct core *core, const struct replica_op *op);
 
-/* journal.c: adds an entry to the batch of the operation, if its write needs one. */
+/* recent_writes_journal.c: adds an entry to the batch of the operation, if its write needs one. */
 void journal_note(struct core *core, struct replica_op *op);
 
 /* replica_rules.c: protocol/replica-operations.md#operations, on one key's entry. `promised` in:

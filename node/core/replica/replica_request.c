@@ -3,19 +3,19 @@
  * core.c; leaves to the key's queue (replica.c), and from its commit to the reply, and to who had
  * asked for the put (core/ask). TRANSFER and SYNC are next door (replica_transfer.c). */
 #include "core/lease/grant.h"
-#include "core/members/protocol.h"
-#include "core/replica/full_replica.h"
-#include "core/replica/audited.h"
+#include "core/members/protocol_version.h"
+#include "core/replica/full_disk_deletes.h"
+#include "core/replica/snapshot_audit_progress.h"
 #include "core/replica/hint.h"
-#include "core/replica/retained.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
-#include "core/replica/unsettled.h"
+#include "core/replica/unsettled_keys.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
-#include "rules/late_put.h"
+#include "rules/snapshot_late_put.h"
 #include "rules/version.h"
 
 #include <stdlib.h>

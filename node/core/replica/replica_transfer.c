@@ -1,10 +1,10 @@
 /* TRANSFER: store() of many records of one partition, for hints, repair and moves; SYNC: what was
  * acknowledged before is made durable (protocol/replica-operations.md#store,
  * protocol/exclusive-put.md#durable-puts). */
-#include "base/bulk.h"
-#include "core/replica/retained.h"
+#include "base/bulk_buffer.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/replica_priv.h"
-#include "core/state/body_store.h"
+#include "core/state/chunk_body_store.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/key.h"

@@ -10,7 +10,7 @@
  * done.
  */
 #include "core/replica/sync.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/replica/token_range.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_priv.h"

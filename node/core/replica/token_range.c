@@ -3,7 +3,7 @@
 
 #include "base/byte_order.h"
 #include "core/replica/tree.h"
-#include "core/replica/tree_state.h"
+#include "core/replica/merkle_tree_state.h"
 
 __extension__ typedef unsigned __int128 wide;
 

@@ -5,7 +5,7 @@
 
 #include "core/replica/token_range.h"
 #include "core/replica/tree_priv.h"
-#include "core/replica/tree_state.h"
+#include "core/replica/merkle_tree_state.h"
 #include "rules/chunk.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_CORE_TREE_H
 #define TOYSTORE_CORE_TREE_H
 
-#include "core/replica/recount.h"
+#include "core/replica/index_recount.h"
 #include "core/rpc/rpc.h"
 #include "wire/record.h"
 
@@ -26,7 +26,7 @@ uint64_t tree_key_count(const struct core *core, uint32_t partition);
 /* Returns true if its buckets have so many keys that a comparison splits them (token_range.h). */
 bool tree_is_deep(const struct core *core, uint32_t partition);
 
-/* ---- tree_summary.c and tree_rebuild.c; see core/summary.h ---- */
+/* ---- merkle_tree_summary.c and merkle_tree_rebuild.c; see core/shutdown_summary.h ---- */
 
 void trees_save(const struct core *core, struct buf *out);
 void trees_load(struct core *core, struct slice section);

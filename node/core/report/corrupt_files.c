@@ -3,21 +3,21 @@
  * or extent page to the file record, which lists the file's names. The keys of unreadable bodies
  * come from the filler and the body store. */
 #include "core/report/corrupt_files.h"
-#include "core/report/paths.h"
+#include "core/report/key_to_path.h"
 
 #include "base/arena.h"
 #include "base/hash.h"
 #include "core/ask/ask.h"
-#include "core/losses/acknowledged.h"
-#include "core/repair/body_status.h"
-#include "core/repair/filler.h"
+#include "core/losses/acknowledged_losses.h"
+#include "core/repair/chunk_damage_status.h"
+#include "core/repair/chunk_refetch.h"
 #include "core/replica/tree.h"
-#include "core/state/body_store.h"
+#include "core/state/chunk_body_store.h"
 #include "core/state/state.h"
 #include "core/view/view.h"
 #include "rules/key.h"
 #include "rules/sibling_name.h"
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>

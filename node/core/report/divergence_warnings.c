@@ -3,8 +3,8 @@
  * a file. */
 #include "core/report/divergence_warnings.h"
 
-#include "base/quote.h"
-#include "core/view/lineage.h"
+#include "base/name_quoting.h"
+#include "core/view/history_divergence.h"
 
 #define OTHER_DECISION                                                                             \
     "see \"A member is from an abandoned history\" in toystore-trouble(7), and erase nothing"

@@ -4,7 +4,7 @@
 #define TOYSTORE_CORE_REPORT_HEALTH_H
 
 #include "core/state/state.h"
-#include "rules/warning_line.h"
+#include "rules/health_warning_text.h"
 
 struct health_warning {
     const char *what; /* machine-readable identifier of the warning, from health.def */

@@ -1,14 +1,14 @@
 /* health_data: the health checks of the data on this node's disks. A node reports each kind of
  * warning once, with the first files that it concerns. */
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "core/losses/losses.h"
 #include "core/members/members.h"
-#include "core/repair/body_status.h"
-#include "core/repair/convert.h"
-#include "core/repair/filler.h"
+#include "core/repair/chunk_damage_status.h"
+#include "core/repair/chunk_format_conversion.h"
+#include "core/repair/chunk_refetch.h"
 #include "core/replica/tree.h"
-#include "core/report/devices.h"
-#include "core/report/displaced.h"
+#include "core/report/disk_fullness.h"
+#include "core/report/merge_discarded_versions.h"
 #include "core/merge/merge_tasks.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/health_priv.h"
@@ -47,7 +47,7 @@ static void format_file_names(const struct corrupt_file_list *files, char ret[LI
                                    : "some files");
 }
 
-/* The time is the grace of the sweep (sweep/grace.h). */
+/* The time is the grace of the sweep (sweep/session_grace_period.h). */
 static const char nameless_remedy[] =
     "close the file if a program has it open. Otherwise toystore repair puts it into lost+found, "
     "at most 10 minutes after its mount has ended; delete it there";

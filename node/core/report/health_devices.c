@@ -1,12 +1,12 @@
 /* health_devices: the health checks of this node's data directory and disks, and of the free space
  * that other members announce. A node reports each kind of warning once, with all the disks that it
  * concerns. */
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
-#include "core/repair/body_status.h"
+#include "core/repair/chunk_damage_status.h"
 #include "core/replica/tree.h"
-#include "core/report/devices.h"
+#include "core/report/disk_fullness.h"
 #include "core/report/health_priv.h"
 #include "core/view/view.h"
 

@@ -27,10 +27,10 @@ __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink 
                                                        const char *format, ...);
 
 /* Returns the word by which a suggested command names the member: its name, or its id if the name
- * is ambiguous. The result is a temporary string, as from quote.h. */
+ * is ambiguous. The result is a temporary string, as from name_quoting.h. */
 const char *health_member_word(const struct core *core, const struct member *member);
 /* Returns an address as the value of --node or --seed. The result is a temporary string, as from
- * quote.h. */
+ * name_quoting.h. */
 const char *health_address_word(const struct address *address);
 
 /* Reports to `sink` the devices that are full or failing (health_devices.c). */

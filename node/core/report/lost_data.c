@@ -2,30 +2,31 @@
  * node, of a corrupt record that has no other replica, or of a record that a recovery has given up.
  *
  * A round takes the findings that are not yet reported, sorted so that those of a file are
- * adjacent. A chunk counts only if the file or a snapshot of it uses the chunk (chunk_use.h): a
- * writer that was killed leaves chunks that nobody needs. The round ends by translating the files'
- * keys to paths. It leaves out a loss in snapshots if the cluster has reported the file before, as
- * when the administrator has deleted it since (reported_files.h).
+ * adjacent. A chunk counts only if the file or a snapshot of it uses the chunk
+ * (chunk_reference_search.h): a writer that was killed leaves chunks that nobody needs. The round
+ * ends by translating the files' keys to paths. It leaves out a loss in snapshots if the cluster
+ * has reported the file before, as when the administrator has deleted it since
+ * (reported_lost_files.h).
  *
- * No node reports a finding whose loss is acknowledged (lost_upkeep.h). A round therefore begins
- * only after a read of that list. */
+ * No node reports a finding whose loss is acknowledged (acknowledged_loss_sync.h). A round
+ * therefore begins only after a read of that list. */
 #include "core/report/lost_data.h"
 
-#include "base/quote.h"
-#include "core/check/reported_files.h"
-#include "core/losses/acknowledged.h"
+#include "base/name_quoting.h"
+#include "core/check/reported_lost_files.h"
+#include "core/losses/acknowledged_losses.h"
 #include "core/losses/losses.h"
-#include "core/losses/torn_list.h"
-#include "core/repair/body_status.h"
-#include "core/repair/chunk_use.h"
-#include "core/repair/filler.h"
+#include "core/losses/torn_file_list.h"
+#include "core/repair/chunk_damage_status.h"
+#include "core/repair/chunk_reference_search.h"
+#include "core/repair/chunk_refetch.h"
 #include "core/replica/tree.h"
-#include "core/report/lost_upkeep.h"
-#include "core/report/paths.h"
+#include "core/report/acknowledged_loss_sync.h"
+#include "core/report/key_to_path.h"
 #include "core/report/report.h"
 #include "core/report/torn_search.h"
 #include "core/view/view.h"
-#include "rules/admin_list.h"
+#include "rules/admin_change_log.h"
 #include "rules/delegation.h"
 #include "rules/key.h"
 #include "wire/reports.h"

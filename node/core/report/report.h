@@ -3,7 +3,7 @@
 #define TOYSTORE_CORE_REPORT_H
 
 #include "base/pool.h"
-#include "core/report/lost_sharing.h"
+#include "core/report/lost_file_publication.h"
 #include "core/rpc/rpc.h"
 #include "rules/secret_ids.h"
 #include "wire/reports.h"

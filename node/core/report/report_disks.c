@@ -1,13 +1,13 @@
 /* report_disks: this node's disks and missing chunks, as the report "disks" and as a part of
  * "status"; and the RPC method Drain, which answers with that report. */
-#include "base/quote.h"
-#include "core/repair/body_status.h"
-#include "core/repair/convert.h"
-#include "core/repair/filler.h"
+#include "base/name_quoting.h"
+#include "core/repair/chunk_damage_status.h"
+#include "core/repair/chunk_format_conversion.h"
+#include "core/repair/chunk_refetch.h"
 #include "core/report/corrupt_files.h"
-#include "core/report/devices.h"
+#include "core/report/disk_fullness.h"
 #include "core/report/report.h"
-#include "core/state/body_store.h"
+#include "core/state/chunk_body_store.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* report_move: what moves in the layout, and who is on the way out: the part of "status" that a
  * progress bar is drawn from. From memory alone. */
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/move/move.h"
 #include "core/replica/tree.h"
 #include "core/report/report.h"

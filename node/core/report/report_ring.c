@@ -1,6 +1,6 @@
 /* report_ring: who owns what in the layouts that are live, and why they are not as one might wish:
  * zones are respected as far as the members allow. From memory alone. */
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "core/members/members.h"
 #include "core/report/report.h"
 #include "core/view/view.h"

@@ -3,7 +3,7 @@
  * nodes. If none can be made, the fields are left out. */
 #include "core/report/report.h"
 
-#include "core/move/survey.h"
+#include "core/move/tolerance_survey.h"
 #include "core/view/view.h"
 
 /* Bodies that a replica has yet to fetch are on some other node. Reads find them there, unless a

@@ -8,10 +8,10 @@
 
 #include "core/losses/losses.h"
 #include "core/report/torn_search.h"
-#include "core/retire/in_use.h"
+#include "core/retire/open_file_query.h"
 #include "core/view/view.h"
-#include "rules/annex.h"
-#include "wire/file_names.h"
+#include "rules/hidden_bucket_dirs.h"
+#include "wire/hard_link_list.h"
 
 #include <stdlib.h>
 

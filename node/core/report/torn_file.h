@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CORE_REPORT_TORN_FILE_H
 #define TOYSTORE_CORE_REPORT_TORN_FILE_H
 
-#include "core/losses/torn_list.h"
+#include "core/losses/torn_file_list.h"
 #include "core/state/operation.h"
 #include "wire/page_cursor.h"
 

@@ -2,7 +2,7 @@
 #include "core/report/torn_names.h"
 
 #include "rules/listing_rows.h"
-#include "rules/torn.h"
+#include "rules/torn_files.h"
 
 enum { PAGE_KEYS = 1000, CANDIDATES_MAX = 1 << 20 };
 

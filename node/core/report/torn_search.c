@@ -6,13 +6,13 @@
  * them reports a file. The notes of the power cuts stay in the store until the search has ended. */
 #include "core/report/torn_search.h"
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "core/admin_log/admin_log.h"
 #include "core/losses/losses.h"
-#include "core/members/protocol.h"
-#include "core/repair/filler.h"
+#include "core/members/protocol_version.h"
+#include "core/repair/chunk_refetch.h"
 #include "core/report/lost_data.h"
-#include "core/report/paths.h"
+#include "core/report/key_to_path.h"
 #include "core/report/torn_file.h"
 #include "core/report/torn_names.h"
 #include "core/view/view.h"

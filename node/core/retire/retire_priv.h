@@ -4,7 +4,7 @@
 
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
-#include "rules/interruption.h"
+#include "rules/check_resume_limit.h"
 #include "rules/key.h"
 #include "wire/session_day.h"
 
@@ -132,7 +132,7 @@ struct repair_progress {
 
 /* sweep/sweep_repair.c */
 struct sweep_repair {
-    /* Stored, as is `undecided`; sweep_marks.c. */
+    /* Stored, as is `undecided`; sweep_saved_state.c. */
     struct repair_progress progress;
     struct open_round round;
     bool is_unfinished; /* with REPAIR_NONE: an earlier process was sweeping */
@@ -158,7 +158,7 @@ enum sweep_kind {
 };
 
 struct sweep {
-    /* Stored; sweep_marks.c. */
+    /* Stored; sweep_saved_state.c. */
     uint32_t layout;             /* in which the marks hold */
     uint64_t deferred_wall_us;   /* since when a session has had MARK_DEFERRED; 0: none has */
     struct blob *position;       /* an unfinished pass has judged the keys before it; or NULL */
@@ -203,7 +203,7 @@ struct sweep {
     uint64_t keys_read, files_read, pages_read, deleted; /* since the start */
 };
 
-/* sweep/retire_forget.c */
+/* sweep/retired_session_pruning.c */
 struct forgetting {
     enum { FORGET_IDLE, FORGET_ASKING, FORGET_DELETING, FORGET_DELETED } state;
     uint64_t due_us;
@@ -211,7 +211,7 @@ struct forgetting {
     size_t count, capacity, deleted; /* of the batch; the records of the first `deleted` are gone */
 };
 
-/* clean_end.c */
+/* clean_session_end.c */
 struct clean_end {
     struct map unpublished; /* the sequence numbers of this session's pieces, as a set */
     bool is_in_doubt;
@@ -233,11 +233,11 @@ struct retire {
     struct forgetting forgetting;
     struct sweep sweep;
     uint64_t started_us;
-    struct map commands;         /* session -> struct command; commands.c */
+    struct map commands;         /* session -> struct command; command_sessions.c */
     struct map earlier_sessions; /* of this process, as a set; session.c */
     struct map clean_sessions;   /* those of `past` that have ended cleanly, as a set; session.c */
     struct clean_end end;
-    bool (*is_open)(void *arg, const struct toystore_op *file); /* in_use.h */
+    bool (*is_open)(void *arg, const struct toystore_op *file); /* open_file_query.h */
     void *is_open_arg;
     /* retire_tell.c */
     struct map tellers; /* node_id -> struct teller */
@@ -271,7 +271,7 @@ void retire_key(char name[SESSION_KEY_SIZE], const struct session *session);
 void retire_wake(struct core *core); /* looks at what is due, soon */
 /* So many of the list every member of the live layouts has noted. */
 size_t retire_complete(const struct core *core);
-/* retire_forget.c */
+/* retired_session_pruning.c */
 void retire_forget(struct core *core);
 /* retire_sweep.c */
 void retire_sweep(struct core *core);

@@ -11,8 +11,8 @@
  * had stored and not published, or not yet deleted, is swept. Enters from ask_put.c (an operation
  * was refused), retire_tell.c (somebody says so), coord_store.c and boot; leaves to
  * retire_propose.c. */
-#include "core/retire/clean_end.h"
-#include "core/retire/commands.h"
+#include "core/retire/clean_session_end.h"
+#include "core/retire/command_sessions.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/state/state.h"

@@ -6,7 +6,7 @@
  * decides whether the member is reachable. */
 #include "core/rpc/rpc_priv.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/hash.h"
 #include "rules/key.h"
 #include "wire/methods.h"

@@ -2,7 +2,7 @@
 #include "core/rpc/rpc_delta.h"
 
 #include "base/record_delta.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 bool rpc_delta_fits(const struct core *core, size_t size)
 {

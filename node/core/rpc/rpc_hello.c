@@ -1,10 +1,10 @@
 /* rpc_hello: both sides of the first words on a connection: which protocol, which cluster, who.
  * Nodes of different clusters never talk, whatever addresses they were given. */
-#include "core/members/forks.h"
+#include "core/members/fork_detection.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
-#include "core/members/progress.h"
-#include "core/members/protocol.h"
+#include "core/members/rollback_detection.h"
+#include "core/members/protocol_version.h"
 #include "core/members/quorum_setting.h"
 #include "core/rpc/rpc_priv.h"
 
@@ -69,7 +69,8 @@ static bool read_greeting(const struct core *core, const struct inbound *inbound
     return true;
 }
 
-/* Returns false if the sender of a reply is a member that is kept out (core/view/lineage.h). */
+/* Returns false if the sender of a reply is a member that is kept out
+ * (core/view/history_divergence.h). */
 static bool admits_callee(struct core *core, const char *host, struct slice result,
                           const struct hello_progress_reply *reply)
 {

@@ -2,7 +2,7 @@
  *
  * enters from: core.c; leaves to: the handlers, by the hook `request`. */
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/rpc/outdated_clients.h"
 #include "core/rpc/rpc_priv.h"
 #include "rules/access_scope.h"

@@ -8,7 +8,7 @@
 #include "base/fifo.h"
 #include "base/list.h"
 #include "base/prng.h"
-#include "core/state/body_types.h"
+#include "core/state/chunk_body_types.h"
 #include "rules/layout.h"
 #include "wire/types.h"
 
@@ -56,7 +56,7 @@ enum event_type {
     EVENT_ROOM, /* resume (or none: unasked), status, room_size, room_free, damaged, names_missing,
                    aside, bodies */
     EVENT_PURGED,      /* resume, status, aside: see disk_purge() */
-    EVENT_BODY,        /* resume, status, bytes or ticket: see body_store.h */
+    EVENT_BODY,        /* resume, status, bytes or ticket: see chunk_body_store.h */
     EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST; resume: ACTION_PUBLISH */
     EVENT_WORKED,      /* work: answers ACTION_WORK */
     EVENT_SCRATCH,     /* resume, more: the job makes progress; else it has ended */
@@ -120,15 +120,16 @@ enum action_type {
     ACTION_SCAN,     /* resume, space, key <= k < end (empty: to the end), limit pairs at most */
     ACTION_ROOM,     /* resume: how much room the store's disk has */
     ACTION_PURGE,    /* resume, batch: only its keys count; see disk_purge() */
-    ACTION_BODY,     /* resume, key, body_call: see body_store.h */
-    ACTION_WORK,     /* work: to be run, on any thread; see work.h */
-    ACTION_SCRATCH,  /* conn: a temporary file; scratch_job, resume: see scratch_job.h */
+    ACTION_BODY,     /* resume, key, body_call: see chunk_body_store.h */
+    ACTION_WORK,     /* work: to be run, on any thread; see offloaded_work.h */
+    ACTION_SCRATCH,  /* conn: a temporary file; scratch_job, resume: see scratch_file_job.h */
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
     ACTION_FILE_REQUEST, /* resume, request: a simple put or delete that needs the file layer
-                            (fs/vfs/simple.h) */
-    ACTION_PUBLISH, /* resume: publish the deferred changes (fs/core/requests/deferred.h) */
+                            (fs/vfs/rpc_put_delete.h) */
+    ACTION_PUBLISH,      /* resume: publish the deferred changes
+                            (fs/core/requests/flush_deferred_changes.h) */
     ACTION_REPORT_USAGE, /* resume: report the changes below quotas now (the same header) */
     ACTION_CHANGED, /* changed, in key: what somebody else did in a directory that is followed */
     ACTION_READY,   /* the node serves */

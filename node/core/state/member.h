@@ -29,7 +29,7 @@ struct member {
     bool keeps;                       /* it left, and still has data or hints on its disk */
     bool clean;                       /* it left, and its session needs no sweep */
     bool emptied;                     /* it is outside the ring, and has handed everything over */
-    uint8_t far;                      /* from most other storing members (members/distance.c) */
+    uint8_t far; /* from most other storing members (members/round_trip_times.c) */
     uint64_t state_since_us;          /* this node's clock */
 };
 

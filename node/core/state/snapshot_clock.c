@@ -1,7 +1,7 @@
 /* snapshot_clock: see snapshot_clock.h. */
 #include "core/state/snapshot_clock.h"
 #include "core/state/state.h"
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 #include "rules/key.h"
 #include "rules/old_versions.h"
 #include "wire/messages.h"
@@ -96,7 +96,8 @@ void snapshot_clock_note_write(struct core *core, struct slice key)
 {
     if (snapshot_covers_key(key) || key_is_immutable(key))
         core->snapshot_clock.written_us = core->now_us;
-    /* The stored clock dates a power cut (losses/torn_list.h), also while snapshots are off. */
+    /* The stored clock dates a power cut (losses/torn_file_list.h), also while snapshots are off.
+     */
     if (key_is_immutable(key) &&
         snapshot_clock_now_us(core) > core->snapshot_clock.marks.clock_us + STORED_BEHIND_US)
         snapshot_clock_observe(core,

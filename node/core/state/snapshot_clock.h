@@ -8,7 +8,7 @@
 #define TOYSTORE_CORE_SNAPSHOT_CLOCK_H
 
 #include "core/state/event.h"
-#include "rules/retention.h"
+#include "rules/snapshot_retention.h"
 
 struct old_version_rules;
 

@@ -17,10 +17,10 @@ struct rpc_greeting;
 struct rpc_request;
 
 /* Why a session is retired. A silent process may only be asleep, and gets time to return. One that
- * has ended cleanly (core/retire/clean_end.h) causes no sweep. */
+ * has ended cleanly (core/retire/clean_session_end.h) causes no sweep. */
 enum session_end { SESSION_SILENT, SESSION_ENDED, SESSION_CLEAN };
 
-/* What a room tells those above it, which it does not know: modules.c says who hears it. */
+/* What a room tells those above it, which it does not know: module_setup.c says who hears it. */
 struct core_hooks {
     /* A member's request, new or parked: to the handler of its method. */
     void (*request)(struct core *core, const struct rpc_request *request);
@@ -28,7 +28,7 @@ struct core_hooks {
     void (*member)(struct core *core, enum toystore_event_type type, const struct member *member);
     /* A member has answered this storage node's Hello with its clocks: see swim_clock_greeted(). */
     void (*greeted)(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us);
-    /* The history in a Hello: see core/view/lineage.h. */
+    /* The history in a Hello: see core/view/history_divergence.h. */
     void (*describe_lineage)(const struct core *core, node_id receiver, struct buf *out);
     bool (*hear_lineage)(struct core *core, const struct rpc_greeting *greeting);
     bool (*keeps_out)(const struct core *core, node_id id);
@@ -77,7 +77,7 @@ struct core_hooks {
     void (*discarded)(struct core *core, struct slice key);
     /* Data is about to be committed or fsynced: see progress_on_write(). */
     struct resume (*writes)(struct core *core, bool durable, struct resume resume);
-    /* This node's counter of writes has advanced (core/members/progress.h). */
+    /* This node's counter of writes has advanced (core/members/rollback_detection.h). */
     void (*advanced)(struct core *core);
     /* A request that concerns snapshots: see history_ask(). */
     void (*snapshot)(struct core *core, const struct toystore_request *request, uint64_t conn,
@@ -98,7 +98,8 @@ struct core_hooks {
     uint32_t (*uncompared)(struct core *core);
 };
 
-/* Protocol versions; what is let in and agreed on never goes back (core/members/protocol.h). */
+/* Protocol versions; what is let in and agreed on never goes back
+ * (core/members/protocol_version.h). */
 struct protocol {
     uint32_t speaks;        /* the highest */
     uint32_t lets_in;       /* who speaks less is refused */
@@ -157,7 +158,7 @@ struct core {
     size_t calls_open;      /* EVENT_CALLs not yet answered */
     struct timer leave_timer;
     struct list disk_answers; /* see disk.c */
-    struct list works;        /* see work.c */
+    struct list works;        /* see offloaded_work.c */
     uint64_t changed_us;      /* see timer_set_poll() */
     struct boot *boot;        /* while the disk is read at the start, then NULL */
 

@@ -8,7 +8,7 @@
 
 #include "core/ask/ask.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/view/view.h"

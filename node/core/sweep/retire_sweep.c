@@ -9,12 +9,12 @@
  * has other first replicas, so swept sessions are swept again. */
 #include <stdlib.h>
 
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
-#include "core/sweep/grace.h"
+#include "core/sweep/session_grace_period.h"
 #include "core/sweep/sweep_file.h"
-#include "core/sweep/sweep_marks.h"
+#include "core/sweep/sweep_saved_state.h"
 #include "core/sweep/sweep_pass.h"
 #include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"

@@ -6,10 +6,10 @@
 #include "core/sweep/sweep_file.h"
 
 #include "core/ask/ask.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/replica/replica.h"
-#include "core/replica/retained.h"
-#include "core/retire/in_use.h"
+#include "core/replica/retained_data.h"
+#include "core/retire/open_file_query.h"
 #include "core/retire/retire.h"
 #include "core/state/operation.h"
 #include "rules/chunk.h"

@@ -12,7 +12,7 @@
 #include "base/byte_order.h"
 #include "core/retire/retire.h"
 #include "core/sweep/sweep_file.h"
-#include "core/sweep/sweep_marks.h"
+#include "core/sweep/sweep_saved_state.h"
 #include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"
 

@@ -8,11 +8,11 @@
  * position only says where to go on: each chunk is judged when the pass reaches it. */
 #include "core/sweep/sweep_repair.h"
 
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
-#include "core/sweep/grace.h"
-#include "core/sweep/sweep_marks.h"
+#include "core/sweep/session_grace_period.h"
+#include "core/sweep/sweep_saved_state.h"
 #include "core/sweep/sweep_pass.h"
 #include "core/view/view.h"
 #include "wire/reports.h"

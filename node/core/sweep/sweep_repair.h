@@ -4,7 +4,7 @@
 #define TOYSTORE_CORE_SWEEP_SWEEP_REPAIR_H
 
 #include "core/state/state.h"
-#include "rules/interruption.h"
+#include "rules/check_resume_limit.h"
 
 /* Starts, or restarts, the sweep for orphaned chunks that `toystore repair` asks for. Does nothing
  * before protocol version 6. */

@@ -5,7 +5,7 @@
  */
 #include "core/swim/swim.h"
 #include "core/members/identity.h"
-#include "core/members/progress.h"
+#include "core/members/rollback_detection.h"
 #include "core/members/quorum_setting.h"
 #include "core/swim/known_clients.h"
 #include "core/swim/swim_priv.h"

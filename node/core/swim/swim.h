@@ -21,7 +21,7 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
 void swim_handle_exchange(struct core *core, const struct rpc_request *request);
 /* This node's own attributes (layout_newest, cluster ...) changed: raise incarnation, tell. */
 void swim_update_self(struct core *core);
-/* Sends this node's counters (core/members/progress.h) to some storage nodes, in turn. */
+/* Sends this node's counters (core/members/rollback_detection.h) to some storage nodes, in turn. */
 void swim_announce_progress(struct core *core);
 /* Says "left" to some members at once, and whether data or hints stay behind on the disk; the
  * process ends. */

@@ -13,7 +13,7 @@
 
 #include "core/members/members_priv.h"
 #include "core/state/state.h"
-#include "core/swim/news.h"
+#include "core/swim/member_gossip.h"
 
 enum {
     DATAGRAM_SIZE_MAX = 1400,

@@ -2,7 +2,7 @@
  * this node's id is old (our last process), or shows that the data directory has a twin
  * (protocol/rollbacks.md#detecting-a-rollback). */
 #include "core/members/identity.h"
-#include "core/members/progress.h"
+#include "core/members/rollback_detection.h"
 #include "core/rpc/rpc.h"
 #include "core/swim/swim_priv.h"
 

@@ -1,7 +1,7 @@
 /* swim_wire: gossip as bytes. A datagram is one MessagePack array of its head, then pieces of news
  * up to its end; a payload of a full exchange is pieces of news alone. Whatever is read is bounded
  * and checked: anybody can send a datagram. */
-#include "core/members/progress.h"
+#include "core/members/rollback_detection.h"
 #include "core/members/quorum_setting.h"
 #include "core/swim/swim_priv.h"
 

@@ -2,10 +2,10 @@
  * newer version when all of them do; see negotiate.h. */
 #include "core/version/negotiate.h"
 #include "core/members/members_priv.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/members/quorum_setting.h"
 #include "core/view/view.h"
-#include "wire/blockers.h"
+#include "wire/upgrade_blockers.h"
 #include "wire/reports.h"
 
 #include <stdio.h>

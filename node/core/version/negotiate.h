@@ -1,5 +1,5 @@
 /* negotiate: negotiation of the cluster's active protocol version. All members understand the data
- * that the active version allows to be stored (wire/allows.def).
+ * that the active version allows to be stored (wire/features_by_version.def).
  *
  * While a member supports a newer version than the active one, it polls the others for the versions
  * that they support and accept. Once every process that it knows supports V, it permanently rejects

@@ -5,7 +5,7 @@
  * Another member would learn each view from a STALE reply, and send that request twice. After one
  * such reply it asks the same replica for the views of all its partitions. No request waits for the
  * result, and if the fetch fails, the next STALE reply starts another. */
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/view/view_priv.h"
 
 #include <stdlib.h>

@@ -4,10 +4,11 @@
 #ifndef TOYSTORE_IO_DISKS_DISK_CHECK_H
 #define TOYSTORE_IO_DISKS_DISK_CHECK_H
 
-#include "io/disks/bodies.h"
+#include "io/disks/body_store_backend.h"
 #include "io/disks/pack_file.h"
 
-#define SERIAL_FILE "SERIAL" /* reveals an index older than the disk; see packs_serial.c */
+#define SERIAL_FILE                                                                                \
+    "SERIAL" /* reveals an index older than the disk; see packs_rollback_counter.c */
 
 enum check_purpose {
     /* First check of an offline disk; may create a new directory, but writes no file. */

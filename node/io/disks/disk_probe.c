@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "base/clock.h"
 #include "io/disks/disk_check.h"
 #include "io/disks/packs.h"

@@ -4,8 +4,8 @@
  * interrupted, the next start repeats it. All walks are in the order of the keys, so their lookups
  * mostly find the block of the previous one. */
 #include "io/disks/packs.h"
-#include "io/disks/sharing.h"
-#include "io/recovery/progress.h"
+#include "io/disks/shared_chunk_bodies.h"
+#include "io/recovery/repair_progress.h"
 #include "io/store/stores.h"
 #include "rules/key.h"
 #include "wire/record.h"

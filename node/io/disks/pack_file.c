@@ -12,7 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 
 enum { NAME_SIZE = sizeof PACKS "/00000000" };
 

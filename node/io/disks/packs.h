@@ -105,7 +105,7 @@ bool place_decode(struct slice value, struct place *ret);
 bool location_decode(struct scan_pair row, struct place *ret_place, struct slice *ret_key);
 int missing_page(struct packs *packs, struct slice after, struct index_page *page);
 
-/* ---- index_tables.c ---- */
+/* ---- disk_pack_rows.c ---- */
 
 enum index_row {
     ROW_PLACE = 0x10,
@@ -136,7 +136,7 @@ void disk_forget(struct disk *disk);
 
 int index_rebuild(struct packs *packs, bool is_witness);
 
-/* ---- packs_serial.c ---- */
+/* ---- packs_rollback_counter.c ---- */
 
 /* Reads a disk's serial from the index. If the row is missing or unreadable, a disk that has had a
  * body counts as ahead of the result. */
@@ -237,7 +237,7 @@ int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned ta
 int skim_begin(struct pack *pack, uint32_t offset,
                void (*done)(struct pack *pack, const struct inspection_result *result));
 
-/* ---- packs_confirm.c ---- */
+/* ---- packs_presence_check.c ---- */
 
 /* Checks that the body at request->place is still stored. Ends with request_finish(), like
  * read_begin(). */
@@ -289,7 +289,7 @@ void pack_wait(struct pack *pack, struct request *request);
 void flush_begin(struct request *request);
 void sync_advance(struct disk *disk);
 
-/* ---- packs_tidy.c ---- */
+/* ---- packs_space_reclaim.c ---- */
 
 void pack_free_range(struct pack *pack, struct pack_range range);
 void pack_want_sweep(struct pack *pack);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/clock.h"
 #include "io/disks/packs.h"
 

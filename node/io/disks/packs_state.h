@@ -12,13 +12,13 @@
  * - A disk has a directory descriptor exactly while it is online. Only a probe brings it online.
  * - A disk runs at most one job of each enum disk_work. Only a probe begins while it is offline.
  * - A read error never frees a location. Only a commit, or a verified copy, does.
- * - Once the node has started, the index is read in attempts (io/store/readers.h).
+ * - Once the node has started, the index is read in attempts (io/store/reader_threads.h).
  * - Files are changed only through a directory descriptor whose DISK file was checked. */
 #ifndef TOYSTORE_IO_DISKS_PACKS_STATE_H
 #define TOYSTORE_IO_DISKS_PACKS_STATE_H
 
 #include "base/map.h"
-#include "io/disks/bodies.h"
+#include "io/disks/body_store_backend.h"
 #include "io/disks/index_page.h"
 #include "io/disks/pack_file.h"
 #include "io/disks/write_health.h"
@@ -124,7 +124,8 @@ struct pack {
     bool must_search;
     /* True if all gaps must be punched, as they may hold data that `freed` does not list. */
     bool must_sweep;
-    bool tidying; /* true while a job of packs_tidy.c punches, searches or unlinks the file */
+    bool tidying; /* true while a job of packs_space_reclaim.c punches, searches or unlinks the file
+                   */
     uint64_t sweep_generation, unsynced_since_ms;
     /* Numbers of staged but uncommitted bodies, of running writes, and of running fsyncs and
      * read-backs. */
@@ -174,7 +175,8 @@ struct drain {
     bool is_implied;
 };
 
-/* The stages of a disk's serial number, from the index to the disk's file; see packs_serial.c. */
+/* The stages of a disk's serial number, from the index to the disk's file; see
+ * packs_rollback_counter.c. */
 struct disk_serial {
     /* The serial in the index: as committed, as covered by the running sync, and as durable. */
     uint64_t committed, syncing, durable;
@@ -223,7 +225,7 @@ enum disk_option {
 enum disk_work {
     WORK_PROBE,        /* checks that the disk's directory is present and works */
     WORK_SYNC,         /* fsyncs a pack, or verifies its tail */
-    WORK_TIDY,         /* frees space, or searches for unindexed bodies (packs_tidy.c) */
+    WORK_TIDY,         /* frees space, or searches for unindexed bodies (packs_space_reclaim.c) */
     WORK_PATROL,       /* checks the inode, size and ctime of packs for outside changes */
     WORK_REVALIDATION, /* fsyncs or reads back a pack whose file may have changed */
     WORK_SCRUB,
@@ -267,7 +269,7 @@ struct disk {
     size_t pack_count, pack_capacity;
     uint32_t next_pack;
     struct pack *open;
-    /* Packs that are not PACK_STABLE, that wait for packs_tidy.c, and that pack_is_kept()
+    /* Packs that are not PACK_STABLE, that wait for packs_space_reclaim.c, and that pack_is_kept()
      * protects. */
     struct list unstable, untidy, kept;
     struct list doubted; /* packs whose files may have changed, the latest first */

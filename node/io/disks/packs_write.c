@@ -7,7 +7,7 @@
  * and if that disk hangs, the database hangs too. */
 #include <stdlib.h>
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "base/clock.h"
 #include "io/disks/packs.h"
 

@@ -2,7 +2,7 @@
  */
 #include "io/net/stream.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -6,7 +6,7 @@
 #define TOYSTORE_IO_NET_STREAM_H
 
 #include "base/fifo.h"
-#include "secret/guard.h"
+#include "secret/credentials.h"
 #include "wire/frame.h"
 
 /* A part of the output: the first `size` bytes of a shared blob, or of one that gathers small

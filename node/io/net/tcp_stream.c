@@ -11,8 +11,8 @@
  * not delay a connection that sends less. Replies to this node's own requests are always read. */
 #include "io/net/tcp.h"
 
-#include "base/bulk.h"
-#include "base/capacity.h"
+#include "base/bulk_buffer.h"
+#include "base/container_shrinking.h"
 #include "base/clock.h"
 #include "rules/chunk.h"
 

@@ -7,7 +7,7 @@
 #include <toystore/store.h>
 
 #include "base/buf.h"
-#include "io/recovery/progress.h"
+#include "io/recovery/repair_progress.h"
 
 /* Scans all records and indexes of the store, and repairs the entries that disagree. It goes on
  * from the file `checkpoint`, unless that is NULL, and does nothing once that says that it is done.

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "io/recovery/database_files.h"
-#include "io/recovery/log_mark.h"
+#include "io/recovery/wal_sync_mark.h"
 #include "io/recovery/sst_repair.h"
 #include "io/recovery/wal_repair.h"
 

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_IO_SALVAGE_H
 #define TOYSTORE_IO_SALVAGE_H
 
-#include "io/recovery/progress.h"
+#include "io/recovery/repair_progress.h"
 #include "io/store/rocks.h"
 
 struct salvage_request {

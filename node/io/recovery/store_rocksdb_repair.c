@@ -7,7 +7,7 @@
 
 #include "io/recovery/quarantine.h"
 #include "io/store/lock_file.h"
-#include "io/recovery/log_mark.h"
+#include "io/recovery/wal_sync_mark.h"
 #include "io/recovery/salvage_priv.h"
 #include "io/store/store_rocksdb.h"
 

@@ -4,10 +4,10 @@
  * Enters from io/driver.c with ACTION_COMMIT; leaves to the store, and to the core as
  * EVENT_COMMITTED. */
 #include "io/store/ledger.h"
-#include "base/bulk.h"
-#include "base/capacity.h"
+#include "base/bulk_buffer.h"
+#include "base/container_shrinking.h"
 #include "io/recovery/quarantine.h"
-#include "io/scratch_jobs.h"
+#include "io/scratch_file_jobs.h"
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
 #include "wire/messages.h"

@@ -14,7 +14,7 @@ const struct batch_write *ledger_find_pending(struct ledger *ledger, enum toysto
  * of their groups, which then takes no more commits. */
 struct ledger_group *ledger_last_unwritten(struct ledger *ledger);
 
-/* ledger_read.c: an action that reads the store. */
+/* async_store_reads.c: an action that reads the store. */
 struct ledger_read {
     struct list link; /* in a group's followers, or one of the ledger's two lists */
     struct ledger *ledger;
@@ -47,7 +47,7 @@ int ledger_stage_take(struct ledger_group *group);
 /* After the write; not written: the values are given back. */
 void ledger_stage_end(struct ledger *ledger, struct ledger_group *group, bool written);
 
-/* ledger_names.c: the listing could not be read. */
+/* listing_index_rebuild.c: the listing could not be read. */
 void ledger_names_init(struct ledger *ledger);
 void ledger_names_unread(struct ledger *ledger);
 /* All that was written before the sync began is on the disk. */
@@ -60,8 +60,8 @@ void ledger_refresh_room(struct ledger *ledger);
 /* Returns the part of the reserve that must be free beside the reserve file. */
 uint64_t ledger_free_reserve(const struct ledger *ledger);
 
-/* ledger_bodies.c */
-/* Returns false if the change certainly needs no translation (io/disks/sharing.h). */
+/* chunk_body_commits.c */
+/* Returns false if the change certainly needs no translation (io/disks/shared_chunk_bodies.h). */
 bool ledger_body_may_share(struct ledger *ledger, const struct body_change *change);
 /* Fills an empty batch with the translation of the change, and with its rows. Only reads. */
 void ledger_body_translate(struct ledger *ledger, const struct body_change *change,
@@ -75,7 +75,7 @@ void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
                           struct body_report *report);
 void ledger_report_soon(struct ledger *ledger); /* sends the core an EVENT_ROOM unasked */
 
-/* ledger_device.c */
+/* data_disk_health.c */
 void ledger_device_note_error(struct ledger *ledger, int status); /* of a write to the store */
 /* The steps of each sync. The second runs on its thread, and only if the sync has succeeded. */
 void ledger_device_before_sync(struct ledger *ledger);
@@ -85,7 +85,7 @@ void ledger_device_after_sync(struct ledger *ledger, int status);
 void ledger_device_report(const struct ledger *ledger, const struct core_event *measured,
                           struct body_report *report);
 
-/* ledger_purge.c */
+/* old_value_purge.c */
 void ledger_purge_resume(struct ledger *ledger); /* freed bodies have left the disks */
 /* Starts a compaction if replaced records take space that is needed. Cheap; call it regularly. */
 void ledger_reclaim_if_due(struct ledger *ledger);

@@ -1,11 +1,12 @@
-/* log_sync: makes the write-ahead logs of a database durable, and records how far (log_mark.h).
+/* log_sync: makes the write-ahead logs of a database durable, and records how far
+ * (wal_sync_mark.h).
  *
  * RocksDB's own call holds up writers, and aborts the process when a write to the log has failed
  * just before. */
 #ifndef TOYSTORE_IO_STORE_LOG_SYNC_H
 #define TOYSTORE_IO_STORE_LOG_SYNC_H
 
-#include "io/recovery/log_mark.h"
+#include "io/recovery/wal_sync_mark.h"
 
 #include <pthread.h>
 #include <sys/stat.h>

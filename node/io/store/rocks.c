@@ -4,8 +4,8 @@
 #include "io/store/rocks.h"
 #include "base/clock.h"
 #include "io/recovery/database_files.h"
-#include "io/recovery/log_mark.h"
-#include "io/store/rocks_space.h"
+#include "io/recovery/wal_sync_mark.h"
+#include "io/store/rocks_reserved_space.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -10,7 +10,7 @@
 
 #include "io/store/cache_budget.h"
 #include "io/store/log_sync.h"
-#include "io/store/markers.h"
+#include "io/store/deletion_markers.h"
 #include "io/store/reserve_file.h"
 #include "base/base.h"
 

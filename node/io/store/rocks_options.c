@@ -51,7 +51,7 @@ static void pin_formats(rocksdb_options_t *options, rocksdb_block_based_table_op
     rocksdb_options_set_recycle_log_file_num(options, 0);
     rocksdb_options_set_wal_compression(options, rocksdb_no_compression);
 #ifdef HAVE_ROCKSDB_IDENTITY_OPTION
-    rocksdb_options_set_write_identity_file(options, 1); /* log_mark.c reads it */
+    rocksdb_options_set_write_identity_file(options, 1); /* wal_sync_mark.c reads it */
 #endif
 }
 

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "io/store/rocks_space.h"
+#include "io/store/rocks_reserved_space.h"
 #include "io/store/value_files.h"
 
 enum {

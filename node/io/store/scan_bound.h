@@ -1,4 +1,4 @@
-/* scan_bound: ends a scan that would pass too many deletion markers (markers.h).
+/* scan_bound: ends a scan that would pass too many deletion markers (deletion_markers.h).
  *
  * RocksDB's C API does not tell at which marker an iterator has given up. The tables' indexes do
  * tell how many bytes a key range takes, so the end is found by bisection, without reading a row.

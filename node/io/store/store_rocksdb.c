@@ -223,7 +223,7 @@ static int store_scan_keys(struct toystore_store *store, enum toystore_space spa
     return scan_all(store, page, entry, arg);
 }
 
-/* ---- reading on a thread; see fetch.h ---- */
+/* ---- reading on a thread; see async_row_fetch.h ---- */
 
 static int fetch_stored_row(struct fetch *fetch)
 {

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "io/store/delta_bases.h"
-#include "io/store/fetch.h"
-#include "io/store/garbage.h"
+#include "io/store/async_row_fetch.h"
+#include "io/store/garbage_estimate.h"
 #include "io/store/record_cache.h"
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
@@ -74,7 +74,7 @@ void rocksdb_store_close(struct toystore_store *store);
 /* Empty after the database was opened again: after an error it may hold less than was written. */
 struct record_cache *rocksdb_cache(struct rocksdb_store *self);
 /* Reads a row as it is stored. After a success, the value stays valid until rocksdb_look_end().
- * -EWOULDBLOCK: see fetch.h. */
+ * -EWOULDBLOCK: see async_row_fetch.h. */
 int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
                     rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value);
 void rocksdb_look_end(struct rocksdb_store *self, rocksdb_pinnableslice_t *pin);
@@ -83,7 +83,7 @@ void rocksdb_look_end(struct rocksdb_store *self, rocksdb_pinnableslice_t *pin);
 enum file_reading {
     FILES_WAIT,
     FILES_CACHED, /* -EWOULDBLOCK unless the file is in the page cache */
-    FILES_FETCH,  /* like a row; see fetch.h */
+    FILES_FETCH,  /* like a row; see async_row_fetch.h */
     FILES_SKIP    /* the value is not needed, so it is not checked either */
 };
 

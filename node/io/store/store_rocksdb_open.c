@@ -10,14 +10,14 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/quote.h"
+#include "base/name_quoting.h"
 #include "io/recovery/clean_stop.h"
 #include "io/recovery/database_files.h"
 #include "io/store/lock_file.h"
-#include "io/recovery/log_mark.h"
+#include "io/recovery/wal_sync_mark.h"
 #include "io/recovery/quarantine.h"
 #include "io/recovery/wal_repair.h"
-#include "io/store/rocks_space.h"
+#include "io/store/rocks_reserved_space.h"
 #include "io/store/store_rocksdb.h"
 #include "io/recovery/sst_repair.h"
 

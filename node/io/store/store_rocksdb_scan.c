@@ -1,9 +1,9 @@
 /* store_rocksdb_scan: scans of the database.
  *
- * A scan that must not wait (fetch.h) first iterates over the caches. If a block is missing, a
- * thread reads the whole page. The repeated scan merges that page with the rows that were written
- * meanwhile, and goes on after its last row if deletions have shortened it. So the result is
- * current, and writes do not make a scan start over.
+ * A scan that must not wait (async_row_fetch.h) first iterates over the caches. If a block is
+ * missing, a thread reads the whole page. The repeated scan merges that page with the rows that
+ * were written meanwhile, and goes on after its last row if deletions have shortened it. So the
+ * result is current, and writes do not make a scan start over.
  *
  * On a thread, a scan with `may_stop` ends after a bounded number of deletion markers, and says how
  * far it has come, so that its caller can report progress and go on from there. */

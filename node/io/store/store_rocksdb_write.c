@@ -2,7 +2,7 @@
  * files. */
 #include "io/store/store_rocksdb.h"
 #include "base/record_delta.h"
-#include "io/store/rocks_space.h"
+#include "io/store/rocks_reserved_space.h"
 
 #include <stdlib.h>
 

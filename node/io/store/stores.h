@@ -32,7 +32,8 @@ struct store_page {
     bool keys_only;
     bool may_stop; /* after many deletion markers (scan_bound.h) */
 };
-/* Like ops->scan or ops->scan_keys. The bounds tell a thread how much to read (fetch.h). */
+/* Like ops->scan or ops->scan_keys. The bounds tell a thread how much to read (async_row_fetch.h).
+ */
 int store_scan_page(struct toystore_store *store, const struct store_page *page,
                     toystore_entry_fn *entry, void *arg);
 /* The same for a page that may have `may_stop`. If the scan stops early, it sets *ret_stop to the
@@ -49,7 +50,7 @@ bool rocksdb_has_value_file(struct toystore_store *store, struct slice key); /* 
 void rocksdb_read_before_write(struct toystore_store *store, const struct toystore_write *writes,
                                size_t count);
 struct garbage *rocksdb_garbage(struct toystore_store *store);
-/* Of store_rocksdb: see markers.h, and rocks_compact_range() for TOYSTORE_LISTING. */
+/* Of store_rocksdb: see deletion_markers.h, and rocks_compact_range() for TOYSTORE_LISTING. */
 struct markers *rocksdb_markers(struct toystore_store *store);
 int rocksdb_listing_compact(struct toystore_store *store, struct slice first, struct slice last);
 /* Returns NULL for any other store. */

@@ -1,7 +1,7 @@
 /* The label of an archive and the settings of a directory: whatever decodes survives encoding. */
 #include "fuzz.h"
 
-#include "backup/format/label.h"
+#include "backup/format/archive_label.h"
 
 static bool settings_equal(const struct directory_settings *a, const struct directory_settings *b)
 {

@@ -1,11 +1,12 @@
-/* The records of pax headers: any bytes are safe to read, and what pax.h writes is read back. */
+/* The records of pax headers: any bytes are safe to read, and what tar_pax_header.h writes is read
+ * back. */
 #include "fuzz.h"
 
-#include "backup/format/origin.h"
-#include "vfs/owned.h"
+#include "backup/format/etag_comment.h"
+#include "vfs/xattr_array.h"
 #include "backup/format/pax_records.h"
 #include "backup/format/tar_trailer.h"
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 
 #include <stdlib.h>
 

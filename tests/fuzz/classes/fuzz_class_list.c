@@ -1,7 +1,7 @@
 /* The list of storage classes: whatever decodes has known settings, and survives encoding. */
 #include "fuzz.h"
 
-#include "fs/core/classes/class_list.h"
+#include "fs/core/classes/storage_class_list.h"
 
 void fuzz_one(struct slice bytes)
 {

@@ -1,7 +1,7 @@
 /* Descriptions in the log: any text is safe to read, and no path changes the limits of a quota. */
 #include "fuzz.h"
 
-#include "cli/parse/change_numbers.h"
+#include "cli/parse/admin_log_numbers.h"
 
 void fuzz_one(struct slice bytes)
 {

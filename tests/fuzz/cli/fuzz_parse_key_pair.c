@@ -1,7 +1,7 @@
 /* Imported S3 keys: an accepted pair is complete, and reads the same from its literal form. */
 #include "fuzz.h"
 
-#include "cli/parse/key_pair.h"
+#include "cli/parse/s3_credentials.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Times on the command line: an accepted time, printed as a snapshot's, selects that same time. */
 #include "fuzz.h"
 
-#include "cli/parse/when.h"
+#include "cli/parse/time_and_duration.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "fuzz.h"
 
 #include "fuzz_space.h"
-#include "mirror/format/needs.h"
+#include "mirror/format/needed_files.h"
 #include "mirror/format/plan.h"
 
 static const struct tree_entry directory = {.attr.mode = S_IFDIR | 0755};

@@ -2,10 +2,10 @@
  * snapshots. Whatever decodes also survives encoding. */
 #include "fuzz.h"
 
-#include "client/overlay/journal.h"
-#include "client/overlay/source.h"
+#include "client/overlay/mirror_journal.h"
+#include "client/overlay/mirror_source_identity.h"
 #include "fuzz_space.h"
-#include "mirror/format/state.h"
+#include "mirror/format/sender_state.h"
 #include "vfs/mirror_name.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define TOYSTORE_TESTS_FUZZ_MIRROR_FUZZ_SPACE_H
 
 #include "memory_scratch.h"
-#include "tree/scratch_buf.h"
+#include "tree/scratch_file_buffer.h"
 
 static inline struct scratch *fuzz_space(void)
 {

@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "s3/auth/access_keys.h"
-#include "s3/auth/grant.h"
+#include "s3/auth/key_permissions.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
  * form that is accepted again and means the same, and must expire nothing while paused. */
 #include "fuzz.h"
 
-#include "s3/lifecycle/daily_record.h"
+#include "s3/lifecycle/daily_run_record.h"
 #include "s3/lifecycle/rules.h"
 
 static int64_t expiry_of(const struct lifecycle *rules, enum lifecycle_kind kind)

@@ -4,7 +4,7 @@
 #include "base/utf8.h"
 #include "rules/key.h"
 #include "s3/checksum.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 
 #include <stdlib.h>
 

@@ -4,8 +4,8 @@
 
 #include "base/utf8.h"
 #include "fs/core/store/xattr_list.h"
-#include "s3/names.h"
-#include "s3/versions/lock_text.h"
+#include "s3/name_validation.h"
+#include "s3/versions/object_lock_parser.h"
 #include "vfs/versions/list.h"
 
 #include <stdlib.h>

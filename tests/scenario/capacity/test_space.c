@@ -7,7 +7,7 @@
 
 #include "../../sim/body_model.h"
 #include "core/rpc/transfer.h"
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 
 enum { CHUNK_SIZE = 100000, POOL_SIZE = 1000000, MINUTE_US = 10000000, PATIENCE_MS = 45000 };
 

@@ -5,8 +5,8 @@
 
 #include "core/check/check.h"
 #include "core/losses/losses.h"
-#include "core/sweep/grace.h"
-#include "wire/file_names.h"
+#include "core/sweep/session_grace_period.h"
+#include "wire/hard_link_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "../keys.h"
 #include "../rule.h"
 
-#include "core/members/progress.h"
+#include "core/members/rollback_detection.h"
 #include "core/move/move.h"
 
 enum { RESTORED, KNOWING, IGNORANT, LOST_SYNCS = 5, PAUSE_MS = 60000, SETTLE_MS = 30000 };

@@ -5,7 +5,7 @@
 #include "../cluster.h"
 #include "heap.h"
 
-#include "base/scratch.h"
+#include "base/scratch_file.h"
 #include "core/check/check.h"
 #include "rules/key.h"
 

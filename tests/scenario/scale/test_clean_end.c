@@ -4,7 +4,7 @@
 #include "../rule.h"
 #include "pieces.h"
 
-#include "core/retire/clean_end.h"
+#include "core/retire/clean_session_end.h"
 
 enum { DAY_MS = 8640000 }; /* at this cluster's probe interval of 100 ms */
 

@@ -3,7 +3,7 @@
 #include "pieces.h"
 
 #include "core/repair/entropy_priv.h"
-#include "core/retire/in_use.h"
+#include "core/retire/open_file_query.h"
 
 enum { BATCH_KEYS = SWEEP_BATCH_SCANS * SWEEP_SCAN, STEP_US = 4000 };
 

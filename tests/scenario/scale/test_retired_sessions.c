@@ -3,7 +3,7 @@
  * core_start(), to date each session as the driver does. */
 #include "pieces.h"
 
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/view/view.h"
 
 enum { NODES = 2, PER_STEP = 40, STEP_DAYS = 4, STEP_MS = 70000 };

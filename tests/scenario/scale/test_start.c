@@ -6,10 +6,10 @@
 
 #include "core/repair/entropy_priv.h"
 #include "core/replica/grave.h"
-#include "core/replica/recount.h"
-#include "core/replica/retained.h"
+#include "core/replica/index_recount.h"
+#include "core/replica/retained_data.h"
 #include "core/replica/tree.h"
-#include "core/summary.h"
+#include "core/shutdown_summary.h"
 #include "rules/key.h"
 
 enum { PARTITIONS = 16, KEYS = 400, SLOW_MS = 200, PATIENCE_MS = 300000 };

@@ -6,7 +6,7 @@
 #include "heap.h"
 #include "rows.h"
 
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/listing.h"
 #include "rules/quota.h"
 

@@ -5,7 +5,7 @@
 #include "../cluster.h"
 
 #include "core/history/history_priv.h"
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 
 #define MINUTE_MS 60000U
 

@@ -4,8 +4,8 @@
 #include "story.h"
 #include "take.h"
 
-#include "core/replica/audited.h"
-#include "core/replica/unsettled.h"
+#include "core/replica/snapshot_audit_progress.h"
+#include "core/replica/unsettled_keys.h"
 
 static unsigned owners[CLUSTER_MAX];
 #define A owners[0]

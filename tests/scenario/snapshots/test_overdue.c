@@ -5,7 +5,7 @@
 #include "../warning.h"
 #include "take.h"
 
-#include "rules/warning_line.h"
+#include "rules/health_warning_text.h"
 
 #include <stdio.h>
 

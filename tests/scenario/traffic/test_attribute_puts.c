@@ -163,7 +163,7 @@ static bool is_listed_with_extra(void)
 
 static void a_renamed_file_keeps_its_history_but_is_no_longer_a_copy(void **state)
 {
-    enum { COPY_OF_SIZE = 20, MARK_SIZE = 21 }; /* see memory_of_names.c */
+    enum { COPY_OF_SIZE = 20, MARK_SIZE = 21 }; /* see forwarding_pointers.c */
     static const uint8_t no_version[COPY_OF_SIZE];
     (void)state;
     start(3);

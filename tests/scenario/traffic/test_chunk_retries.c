@@ -1,7 +1,7 @@
 /* The attempts to store a chunk share its bytes for as long as the view stays the same. */
 #include "../cluster.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "core/coord/put/store_payload.h"
 #include "rules/chunk.h"
 

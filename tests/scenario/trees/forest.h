@@ -4,9 +4,9 @@
 
 #include "../mounted.h"
 
-#include "base/scratch.h"
+#include "base/scratch_file.h"
 #include "io/temporary_file.h"
-#include "vfs/reply.h"
+#include "vfs/result_copy.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  * expected end comes true (protocol/health.md#rules-of-the-verdict). */
 #include "judged.h"
 
-#include "core/repair/convert.h"
+#include "core/repair/chunk_format_conversion.h"
 
 enum {
     CHUNKS = 1200,

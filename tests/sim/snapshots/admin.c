@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/view/view.h"
-#include "rules/history_edit.h"
+#include "rules/snapshot_settings_edit.h"
 #include "rules/key.h"
 #include "sim/movers.h"
 #include "wire/messages.h"

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "rules/key.h"
-#include "rules/retention.h"
+#include "rules/snapshot_retention.h"
 #include "wire/messages.h"
 
 enum { TRANSIENT_SHARE = 4, UNCODED_SHARE = 3, CLONE_SHARE = 2 }; /* of the writes */

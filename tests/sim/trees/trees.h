@@ -10,7 +10,7 @@
 #include "fs/core/store/backend_snapshot.h"
 #include "sim/movers.h"
 #include "tree/clone.h"
-#include "tree/trash_keeper.h"
+#include "tree/trash_background_purge.h"
 
 #define TREE_SOURCE "source"
 #define RESCUED     "rescued" /* the directory of the rescued parts */

@@ -3,9 +3,9 @@
 #include "sim/versioned/versioned.h"
 
 #include "base/map.h"
-#include "fs/core/store/encode.h"
-#include "vfs/versions/upkeep.h"
-#include "vfs/vfs_annex.h"
+#include "fs/core/store/op_id_encoding.h"
+#include "vfs/versions/repair_helpers.h"
+#include "vfs/vfs_hidden_bucket_dirs.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* requests: the changes and reads of the versioned workload, with the calls of the S3 server. */
 #include "sim/versioned/versioned.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_rename_and_update.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
  *   sparse   9 GiB of data after a hole of 1 GiB
  *   plain    9 GiB
  *   last     1 byte */
-#include "vfs/pax.h"
+#include "vfs/tar_pax_header.h"
 
 #include <stdio.h>
 

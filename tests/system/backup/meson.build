@@ -9,7 +9,7 @@ foreach name : ['backup', 'backup_changes']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 
-large_members = executable('large_members', 'large_members.c', objects: fs_lib.extract_objects('vfs/pax.c'),
+large_members = executable('large_members', 'large_members.c', objects: fs_lib.extract_objects('vfs/tar_pax_header.c'),
   include_directories: [include, include_directories('../../../fs')], link_with: base_lib)
 foreach name, protocol : {'backup_readers': [], 'backup_readers_7': ['7']}
   test(name, bash, args: [files('readers.sh'), protocol], suite: 'system', timeout: 600, env: system_env,

@@ -1,4 +1,4 @@
-/* Replaces client/spill.c by a scratch space so small that a few rows exceed its cache. */
+/* Replaces client/spill_file.c by a scratch space so small that a few rows exceed its cache. */
 #ifndef TOYSTORE_TESTS_UNIT_BACKUP_SMALL_SPACE_H
 #define TOYSTORE_TESTS_UNIT_BACKUP_SMALL_SPACE_H
 
@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "client/spill.h"
+#include "client/spill_file.h"
 #include "io/temporary_file.h"
 
 static struct temporary_file file;

@@ -1,7 +1,7 @@
 /* What an incremental backup copies and deletes, given its index and a scan. */
 #include "small_space.h"
 
-#include "backup/write/bucket_stamps.h"
+#include "backup/write/bucket_index_entries.h"
 #include "backup/write/changes.h"
 #include "backup/write/index.h"
 

@@ -1,10 +1,10 @@
 /* The containers that backup and restore keep in a scratch space. */
 #include "small_space.h"
 
-#include "backup/restore/bucket_backlog.h"
-#include "backup/restore/link_origins.h"
+#include "backup/restore/deferred_bucket_members.h"
+#include "backup/restore/hard_link_targets.h"
 #include "backup/path_map.h"
-#include "backup/write/row_join.h"
+#include "backup/write/path_table_join.h"
 #include "base/prng.h"
 #include "tree/paths.h"
 

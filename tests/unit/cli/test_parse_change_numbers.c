@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cli/parse/change_numbers.h"
+#include "cli/parse/admin_log_numbers.h"
 
 static void descriptions_have_their_numbers(void **state)
 {

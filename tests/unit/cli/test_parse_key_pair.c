@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/parse/key_pair.h"
+#include "cli/parse/s3_credentials.h"
 
 #define ID     "EXAMPLEKEY0123456789"
 #define SECRET "example/secret+key0123456789abcdefghijk="

@@ -1,4 +1,4 @@
-/* Times and durations on the command line (cli/parse/when.h). */
+/* Times and durations on the command line (cli/parse/time_and_duration.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/base.h"
-#include "cli/parse/when.h"
+#include "cli/parse/time_and_duration.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -1,6 +1,6 @@
 /* Which removals of a mirror or an incremental backup a loss may explain. */
 #include "client/losses/loss_match.h"
-#include "client/spill.h"
+#include "client/spill_file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-/* In place of that of spill.c. The removals fit its cache, so its file is never used. */
+/* In place of that of spill_file.c. The removals fit its cache, so its file is never used. */
 struct scratch *spill_space(void)
 {
     static struct scratch_file file;

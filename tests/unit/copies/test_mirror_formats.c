@@ -2,8 +2,8 @@
 #include "tree_fixture.h"
 
 #include "base/hash.h"
-#include "client/overlay/journal.h"
-#include "mirror/format/needs.h"
+#include "client/overlay/mirror_journal.h"
+#include "mirror/format/needed_files.h"
 #include "mirror/format/plan.h"
 #include "mirror/format/stream.h"
 

@@ -1,8 +1,8 @@
-/* Which calls of a mirror's receiver overlap (mirror/window.h). */
+/* Which calls of a mirror's receiver overlap (mirror/concurrent_calls.h). */
 #include "tree_fixture.h"
 
 #include "mirror/receive/receiver_lock.h"
-#include "mirror/window.h"
+#include "mirror/concurrent_calls.h"
 
 void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                          uint32_t entry)

@@ -1,4 +1,5 @@
-/* The cache of directory nodes (client/scan/node_cache.h), with nodes that only count references.
+/* The cache of directory nodes (client/scan/directory_node_cache.h), with nodes that only count
+ * references.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "client/scan/node_cache.h"
+#include "client/scan/directory_node_cache.h"
 
 enum { DIRECTORIES = 5 * NODE_CACHE_SIZE };
 

@@ -1,4 +1,4 @@
-/* The number of calls that a reaper keeps in flight (tree/reap_calls.c). */
+/* The number of calls that a reaper keeps in flight (tree/tree_delete_parallel_calls.c). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fs/core/store/fs_priv.h"
-#include "tree/reap_priv.h"
+#include "tree/tree_delete_priv.h"
 
 enum { ITEMS = 20000 };
 

@@ -1,7 +1,8 @@
-/* Trees as tables in a scratch space (tree/tree.h), and the pairing of two (tree/pairing.h). */
+/* Trees as tables in a scratch space (tree/tree.h), and the pairing of two
+ * (tree/tree_entry_matching.h). */
 #include "tree_fixture.h"
 
-#include "tree/pairing.h"
+#include "tree/tree_entry_matching.h"
 
 static void append_path(struct buf *out, const struct tree *tree, uint32_t entry, const char *end)
 {

@@ -1,9 +1,10 @@
-/* Bodies that several keys share (io/disks/sharing.h), under random changes, crashes, drains and
- * repairs of the index. The test translates and writes each change as the ledger does. */
+/* Bodies that several keys share (io/disks/shared_chunk_bodies.h), under random changes, crashes,
+ * drains and repairs of the index. The test translates and writes each change as the ledger does.
+ */
 #include "fixture.h"
 
 #include "core/replica/tree.h"
-#include "io/disks/sharing.h"
+#include "io/disks/shared_chunk_bodies.h"
 #include "io/store/stores.h"
 #include "rules/key.h"
 #include "wire/record.h"
@@ -103,7 +104,7 @@ static void change(enum body_change_kind kind, unsigned key)
         kind == BODY_ATTACH || (has_body[origin] && kind != BODY_RENEW && is_used(origin));
 }
 
-/* Makes one of the changes that replica_body.c can make to the key. */
+/* Makes one of the changes that chunk_body_commit.c can make to the key. */
 static void change_randomly(struct prng *prng)
 {
     unsigned key = (unsigned)prng_below(prng, KEYS);

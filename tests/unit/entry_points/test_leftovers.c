@@ -9,7 +9,7 @@
 
 #include "../store_double.h"
 
-#include "fs/core/requests/leftover_sweep.h"
+#include "fs/core/requests/cleanup_retry.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_priv.h"
 

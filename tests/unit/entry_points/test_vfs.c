@@ -10,7 +10,7 @@
 
 #include "vfs/vfs.h"
 #include "vfs/vfs_handle.h"
-#include "vfs/vfs_sync.h"
+#include "vfs/vfs_rename_and_update.h"
 
 #include <stdio.h>
 

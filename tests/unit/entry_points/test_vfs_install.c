@@ -10,7 +10,7 @@
 
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_install.h"
-#include "wire/file_names.h"
+#include "wire/hard_link_list.h"
 
 #include <stdio.h>
 

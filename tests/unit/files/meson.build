@@ -6,8 +6,8 @@ endforeach
 
 # The test counts the basic blocks that the cleanup of removed files executes.
 counted_sources = []
-foreach name : ['chunks/burial', 'chunks/name_sync', 'chunks/reclaim', 'chunks/reclaim_backlog', 'chunks/reclaim_requests',
-                'chunks/reclaim_throttle', 'store/leftovers']
+foreach name : ['chunks/burial', 'chunks/unlink_sync_batch', 'chunks/reclaim', 'chunks/reclaim_backlog', 'chunks/reclaim_requests',
+                'chunks/reclaim_throttle', 'store/pending_cleanups']
   counted_sources += files('../../../fs/core/' + name + '.c')
 endforeach
 counted_cleanup = static_library('counted_cleanup', counted_sources, include_directories: include,

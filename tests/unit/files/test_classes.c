@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "fs/core/classes/class_list.h"
+#include "fs/core/classes/storage_class_list.h"
 #include "fs_calls.h"
 #include "rules/key.h"
 

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "fs/core/requests/deferred.h"
+#include "fs/core/requests/flush_deferred_changes.h"
 #include "fs/core/store/acl.h"
 #include "fs_calls.h"
 

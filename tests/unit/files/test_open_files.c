@@ -9,8 +9,8 @@
 
 #include "fs_calls.h"
 
-#include "fs/core/open/announcer.h"
-#include "fs/core/open/census.h"
+#include "fs/core/open/open_file_announcer.h"
+#include "fs/core/open/cluster_open_files.h"
 #include "fs/core/requests/garbage_collector.h"
 
 enum { MIB = 1 << 20, SIZE = 3 * MIB, ONE_CHUNK = 33 << 10, FREED_MS = 15000, LONG_MS = 300000 };

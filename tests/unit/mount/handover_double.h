@@ -5,7 +5,7 @@
 
 #include "store_double.h"
 
-#include "fs/core/changes/gap.h"
+#include "fs/core/changes/handover_catch_up.h"
 #include "fs/core/handover/handover.h"
 #include "fs/core/listing/readdir.h"
 #include "mount/handover/state.h"

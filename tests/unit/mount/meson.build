@@ -15,6 +15,6 @@ test('invalidate', executable('test_invalidate', 'test_invalidate.c', include_di
                               link_with: kernel_lib, dependencies: [cmocka, threads]), suite: 'unit', timeout: 60)
 test('mistyped', executable('test_mistyped', 'test_mistyped.c', include_directories: include,
                             objects: mount_toystore.extract_objects('mount/command_line.c', 'mount/remount.c',
-                                                                    'mount/namespace.c'),
+                                                                    'mount/mount_namespace.c'),
                             link_with: [kernel_lib, options_lib, release_lib], dependencies: [cmocka, threads]),
      suite: 'unit', timeout: 60)

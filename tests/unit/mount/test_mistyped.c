@@ -21,7 +21,7 @@ static const struct option_line {
 #include <toystore/options.def>
 #undef OPTION
 #define MORE(field, name, type, high, argument, help) {name, #type},
-#include "options/options_more.def"
+#include "options/program_options.def"
 #undef MORE
 };
 

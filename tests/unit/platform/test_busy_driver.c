@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 #include "core/state/state.h"
 #include "io/net/tcp.h"
 #include "io/store/stores.h"

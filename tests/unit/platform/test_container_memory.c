@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "base/blob.h"
-#include "base/capacity.h"
+#include "base/container_shrinking.h"
 #include "base/fifo.h"
 #include "base/heap.h"
 #include "base/map.h"

@@ -1,5 +1,5 @@
-/* Reads that must not wait for the disk (io/store/fetch.h). The tests run the fetches themselves,
- * so that writes can come before, between and after the steps of a thread. */
+/* Reads that must not wait for the disk (io/store/async_row_fetch.h). The tests run the fetches
+ * themselves, so that writes can come before, between and after the steps of a thread. */
 #include <ftw.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "io/store/garbage.h"
+#include "io/store/garbage_estimate.h"
 
 enum { DATABASE_BYTES = 8 << 20, FILE_BYTES = 4096, TOMBSTONE_BYTES = 200, CHECK_MS = 1000 };
 

@@ -3,7 +3,7 @@
 #include "store_tables.h"
 
 #include "io/recovery/database_files.h"
-#include "io/store/markers.h"
+#include "io/store/deletion_markers.h"
 
 enum { ROWS = 2 * MARKERS_URGENT, LIVE_ROWS = 10, MANY_ROWS = 10 * MARKERS_URGENT };
 

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "core/replica/retained_priv.h"
-#include "core/state/body_store.h"
+#include "core/replica/retained_data_priv.h"
+#include "core/state/chunk_body_store.h"
 #include "rules/key.h"
 #include "wire/values.h"
 

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_TESTS_S3_REPLAY_H
 #define TOYSTORE_TESTS_S3_REPLAY_H
 
-#include "s3/payload.h"
+#include "s3/body_decoder.h"
 
 #define REPLAY_SECRET "recorded-secret-key"
 #define REPLAY_NOW_S  1798294812 /* 20261226T142012Z */

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "embed/node_offload.h"
-#include "s3/exchange.h"
+#include "s3/request_state.h"
 
 #include "replay.h"
 

@@ -10,7 +10,7 @@
 
 #include "s3/auth/access_keys.h"
 #include "s3/checksum.h"
-#include "s3/names.h"
+#include "s3/name_validation.h"
 #include "s3/xml.h"
 
 #include <stdlib.h>

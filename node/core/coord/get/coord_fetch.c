@@ -16,14 +16,14 @@
  *
  * In the masks of the quorum_call, `good` means that the replica has nothing for the key. */
 #include "core/coord/get/fetch_decode.h"
-#include "core/coord/get/read_load.h"
+#include "core/coord/get/replica_read_load.h"
 #include "core/coord/quorum_call.h"
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/replica/replica.h"
 #include "rules/chunk.h"
-#include "rules/frames.h"
+#include "rules/compression_frames.h"
 #include "rules/key.h"
 #include "rules/lost_chunk.h"
 #include "rules/shards.h"

@@ -5,10 +5,10 @@
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
 #include "core/coord/coord_own.h"
 #include "core/lease/dir_cache.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "rules/put_flags.h"
-#include "rules/result_stamp.h"
-#include "rules/shown_sibling.h"
+#include "rules/get_result_timestamp.h"
+#include "rules/sloppy_put_in_snapshot.h"
 
 #define STATE(name) GET_##name
 #define TO(name)    (1u << GET_##name)

@@ -8,7 +8,7 @@
 
 struct coord_get {
     struct quorum_call call; /* done: NULL for a repair */
-    bool admits; /* it has asked a replica to admit a sloppy put (rules/shown_sibling.h) */
+    bool admits; /* it has asked a replica to admit a sloppy put (rules/sloppy_put_in_snapshot.h) */
     bool strict;
     bool brief;   /* TOYSTORE_STAT */
     bool skips_prefetch;  /* GET_NO_PREFETCH */

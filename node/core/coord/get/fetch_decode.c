@@ -1,10 +1,10 @@
 /* fetch_decode: see fetch_decode.h. */
 #include "core/coord/get/fetch_decode.h"
 
-#include "base/bulk.h"
-#include "core/state/work.h"
+#include "base/bulk_buffer.h"
+#include "core/state/offloaded_work.h"
 #include "rules/chunk.h"
-#include "rules/frames.h"
+#include "rules/compression_frames.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * Enters from: ask.c. Leaves to: LIST at the members (coord_list_serve.c), coord_list_merge.c. */
 #include "core/coord/list/coord_list.h"
 #include "core/lease/dir_cache.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/view/view.h"
 #include "rules/put_flags.h"
 #include "wire/client.h"

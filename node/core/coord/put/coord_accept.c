@@ -4,12 +4,12 @@
  * owners that could not be reached. */
 #include "core/coord/put/coord_put.h"
 #include "core/coord/put/put_withdrawal.h"
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
-#include "core/replica/full_replica.h"
+#include "core/members/protocol_version.h"
+#include "core/replica/full_disk_deletes.h"
 #include "core/replica/hint.h"
-#include "core/replica/unsettled.h"
+#include "core/replica/unsettled_keys.h"
 #include "core/rpc/rpc_delta.h"
 #include "rules/delegation.h"
 
@@ -204,7 +204,7 @@ static void send_settled(struct core *core, struct coord_put *put, uint32_t memb
 }
 
 /* A replica has missed a stamped put. Those that have it note that it was chosen, or a later round
- * might take it for a late put (rules/late_put.h). With a quorum of two, any copy but the
+ * might take it for a late put (rules/snapshot_late_put.h). With a quorum of two, any copy but the
  * coordinator's proves that by itself. */
 static void note_chosen_for_snapshots(struct core *core, struct coord_put *put)
 {

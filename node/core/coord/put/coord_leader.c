@@ -6,7 +6,7 @@
  * Enters from: coord_put.c. Leaves to: coord_accept.c, or coord_round.c when it may not. */
 #include "core/coord/put/coord_put.h"
 #include "core/coord/lead.h"
-#include "rules/shown_sibling.h"
+#include "rules/sloppy_put_in_snapshot.h"
 
 #include <stdlib.h>
 

@@ -3,11 +3,11 @@
  *
  * Old values stay in the register while it has room (rules/old_versions.h). Otherwise each large
  * one is first stored as a copy, an immutable key that is deleted as soon as the put is chosen. Its
- * replicas keep it as they keep every deleted chunk (core/replica/retained.h). If the copy fails,
- * the value stays in the register. */
+ * replicas keep it as they keep every deleted chunk (core/replica/retained_data.h). If the copy
+ * fails, the value stays in the register. */
 #include "core/coord/put/coord_put.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 void put_follow_past(struct core *core, struct coord_put *put)
 {

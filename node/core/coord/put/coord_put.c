@@ -6,11 +6,11 @@
  */
 #include "core/coord/put/coord_put.h"
 #include "core/coord/put/witness_space.h"
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/coord/coord_own.h"
 #include "core/coord/lead.h"
 #include "core/lease/grant.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #include "core/coord/quorum_call.h"
 #include "core/replica/replica.h"
 #include "core/retire/retire.h"
-#include "rules/late_put.h"
+#include "rules/snapshot_late_put.h"
 
 enum task_kind {
     TASK_PUT,    /* FORWARD */

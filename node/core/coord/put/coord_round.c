@@ -5,9 +5,9 @@
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/put/coord_put.h"
 #include "core/coord/put/put_withdrawal.h"
-#include "core/replica/full_replica.h"
-#include "core/replica/audited.h"
-#include "rules/shown_sibling.h"
+#include "core/replica/full_disk_deletes.h"
+#include "core/replica/snapshot_audit_progress.h"
+#include "rules/sloppy_put_in_snapshot.h"
 
 static bool view_moved(const struct core *core, const struct coord_put *put)
 {

@@ -6,16 +6,16 @@
  * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done.
  *
  * A witness has no body of a file chunk, so it counts only in place of data replicas that are down
- * (stand_in.h). Those get their hints with the acknowledgement, even if they may yet reply.
+ * (witness_failover.h). Those get their hints with the acknowledgement, even if they may yet reply.
  *
  * A client sends a large chunk through one replica (relay/relay.h), and still gets every reply. */
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "core/coord/get/coord_get.h"
-#include "core/coord/put/sent_values.h"
+#include "core/coord/put/delta_base_cache.h"
 #include "core/coord/put/store_payload.h"
 #include "core/coord/relay/relay.h"
-#include "core/coord/stand_in.h"
-#include "core/retire/clean_end.h"
+#include "core/coord/witness_failover.h"
+#include "core/retire/clean_session_end.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
 #include "rules/put_flags.h"

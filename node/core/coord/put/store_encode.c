@@ -1,10 +1,10 @@
 /* store_encode: see store_encode.h. */
 #include "core/coord/put/store_encode.h"
 
-#include "base/bulk.h"
-#include "core/members/protocol.h"
-#include "core/state/work.h"
-#include "rules/frames.h"
+#include "base/bulk_buffer.h"
+#include "core/members/protocol_version.h"
+#include "core/state/offloaded_work.h"
+#include "rules/compression_frames.h"
 #include "rules/key.h"
 #include "rules/shards.h"
 

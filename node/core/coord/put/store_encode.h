@@ -1,6 +1,6 @@
 /* store_encode: compresses, checksums and codes the value of an immutable key, before it is stored.
- * A large value is encoded on a worker thread (state/work.h), so that the event loop does not read
- * it. */
+ * A large value is encoded on a worker thread (state/offloaded_work.h), so that the event loop does
+ * not read it. */
 #ifndef TOYSTORE_CORE_STORE_ENCODE_H
 #define TOYSTORE_CORE_STORE_ENCODE_H
 

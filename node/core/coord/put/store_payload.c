@@ -1,9 +1,9 @@
 /* store_payload: see store_payload.h. */
 #include "core/coord/put/store_payload.h"
 
-#include "base/bulk.h"
-#include "core/coord/stand_in.h"
-#include "core/members/protocol.h"
+#include "base/bulk_buffer.h"
+#include "core/coord/witness_failover.h"
+#include "core/members/protocol_version.h"
 #include "core/rpc/transfer.h"
 #include "rules/chunk.h"
 #include "rules/key.h"

@@ -3,7 +3,7 @@
 #include "core/coord/put/witness_space.h"
 
 #include "core/coord/put/coord_put.h"
-#include "core/coord/stand_in.h"
+#include "core/coord/witness_failover.h"
 #include "core/members/disk_usage.h"
 
 enum {

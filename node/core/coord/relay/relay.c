@@ -2,7 +2,7 @@
 #include "core/coord/relay/relay_priv.h"
 
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/rpc/transfer.h"
 
 #include <stdlib.h>

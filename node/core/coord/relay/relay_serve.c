@@ -5,7 +5,7 @@
  * like any late message of that writer, and cannot bring back a deleted chunk. */
 #include "core/coord/relay/relay_serve.h"
 
-#include "base/bulk.h"
+#include "base/bulk_buffer.h"
 #include "core/coord/coord_priv.h"
 
 enum {

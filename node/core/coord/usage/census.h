@@ -8,7 +8,7 @@
 #define TOYSTORE_CORE_COORD_USAGE_CENSUS_H
 
 #include "base/list.h"
-#include "base/sorter.h"
+#include "base/external_sorter.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 
@@ -25,7 +25,8 @@ enum place_kind {
     PLACE_TOP,
     PLACE_LINE,
     PLACE_BELOW,
-    /* Hidden S3 directory (rules/annex.h) or one below it; not counted as a directory. */
+    /* Hidden S3 directory (rules/hidden_bucket_dirs.h) or one below it; not counted as a directory.
+     */
     PLACE_ANNEX
 };
 
@@ -119,7 +120,7 @@ struct census {
     struct hash128 last_place;
     uint64_t level_digest, earlier_digest;
 
-    /* census_moves.c */
+    /* census_renamed_directories.c */
     struct sorter relocated, arrivals;
     struct blob *log_position;
     bool is_log_due, has_log_gap;
@@ -129,7 +130,7 @@ struct census {
     struct sorter files, twins;
     struct op_id last_file;
 
-    /* census_lines.c */
+    /* census_subdirectory_totals.c */
     size_t lines_wanted;
     uint32_t line_count;
     struct sum_amount total;
@@ -196,7 +197,7 @@ struct sum_place census_place_of_amount(struct slice value);
 /* Ends the walk of the tree, and adds the usage of its directories to the totals. */
 void census_count_directories(struct census *census);
 
-/* ---- census_moves.c ---- */
+/* ---- census_renamed_directories.c ---- */
 
 /* Queues a read of the logs of directory renames, which expire unless they are read every two
  * minutes. */
@@ -217,7 +218,7 @@ bool census_next_files(struct census *census);
 bool census_take_files(struct census *census, struct sum_task *task);
 void census_count_twins(struct census *census);
 
-/* ---- census_lines.c ---- */
+/* ---- census_subdirectory_totals.c ---- */
 
 /* Adds a subdirectory to a usage report. Returns its line number, or 0 if lines_wanted is 0. */
 uint32_t census_new_line(struct census *census, struct slice name);

@@ -4,7 +4,7 @@
 #include "core/coord/usage/census.h"
 
 #include "base/byte_order.h"
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/listing.h"
 
 enum { FILES_MAX = 4096 /* in one request */ };
@@ -12,8 +12,8 @@ enum { FILES_MAX = 4096 /* in one request */ };
 /* The key of a file in its sorter. The value is its twin number, or empty. */
 struct file_order {
     uint8_t cookie[8], session[SESSION_SIZE], sequence[8];
-    /* 1 if the name has a twin number (rules/annex.h). A name without one sorts first, so that the
-     * file counts fully. */
+    /* 1 if the name has a twin number (rules/hidden_bucket_dirs.h). A name without one sorts first,
+     * so that the file counts fully. */
     uint8_t has_twin;
     uint8_t line[4];
 };

@@ -1,10 +1,10 @@
 /* census_walk: reads a tree level by level, with many directories in each request, in the order of
  * the index. A directory that is renamed during the count may be read on two levels. Its amounts
  * are therefore sorted by its prefix, and only those of the first level count. It may also be
- * read on none; see census_moves.c. */
+ * read on none; see census_renamed_directories.c. */
 #include "core/coord/usage/census.h"
 
-#include "rules/annex.h"
+#include "rules/hidden_bucket_dirs.h"
 #include "rules/listing.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include "core/coord/coord_priv.h"
 #include "core/coord/quorum_call.h"
 #include "core/coord/usage/usage.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 #include "core/view/view.h"
 
 enum { USE_TIMEOUT_MS = 2000, STORED_DEADLINE_MS = 1500 };

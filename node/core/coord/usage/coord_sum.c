@@ -5,7 +5,7 @@
  *
  * If the temporary file fails, as on a full disk, the count starts over in memory. */
 #include "core/coord/usage/coord_sum.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 #include <stdio.h>
 

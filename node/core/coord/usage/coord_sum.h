@@ -1,13 +1,13 @@
 /* coord_sum: the state of one directory usage count. It is shared by coord_sum.c (its states),
  * coord_sum_members.c (choice of replicas), coord_sum_round.c (requests), coord_sum_lookup.c (gets)
- * and coord_sum_changes.c (renames). */
+ * and coord_sum_rename_log.c (renames). */
 #ifndef TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 #define TOYSTORE_CORE_COORD_USAGE_COORD_SUM_H
 
 #include "core/coord/coord_priv.h"
 #include "core/coord/usage/census.h"
 #include "core/coord/usage/usage.h"
-#include "core/state/scratch_job.h"
+#include "core/state/scratch_file_job.h"
 
 enum { SUMS_MAX = 64 /* most usage counts that run at once */ };
 
@@ -67,7 +67,7 @@ void sum_ask(struct core *core, struct operation *operation);
 /* Ends the request of a task, which has failed unless the task has a reply. */
 void sum_request_end(struct core *core, struct coord_sum *sum, struct sum_task *task);
 
-/* ---- coord_sum_changes.c ---- */
+/* ---- coord_sum_rename_log.c ---- */
 /* Starts the request of a TASK_LOG or TASK_LOCATIONS. */
 void sum_changes_start(struct core *core, struct coord_sum *sum, const struct sum_task *task);
 

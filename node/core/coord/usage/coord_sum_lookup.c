@@ -1,7 +1,7 @@
 /* coord_sum_lookup: reads the entries for which the listing index is not enough, with a get for
  * each: directories that store their own prefix, and names that are being renamed. A mount that
  * died may have left its intent records behind; a malformed one is not counted. This file also
- * finds where a directory has moved to (census_moves.c). */
+ * finds where a directory has moved to (census_renamed_directories.c). */
 #include "core/coord/usage/coord_sum.h"
 #include "rules/rename_intent.h"
 

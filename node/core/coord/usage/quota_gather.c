@@ -7,7 +7,7 @@
 #include "core/coord/coord_priv.h"
 #include "core/coord/usage/usage.h"
 #include "core/members/members.h"
-#include "core/members/protocol.h"
+#include "core/members/protocol_version.h"
 
 #include <stdlib.h>
 

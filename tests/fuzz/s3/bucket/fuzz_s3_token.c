@@ -2,7 +2,7 @@
 #include "examples.h"
 
 #include "base/utf8.h"
-#include "s3/bucket/token.h"
+#include "s3/bucket/continuation_token.h"
 
 #include <strings.h>
 

@@ -2,7 +2,7 @@
  * stored checksums. */
 #include "fuzz.h"
 
-#include "s3/object/parts.h"
+#include "s3/object/multipart_parts.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* Replaces fs/s3/lifecycle/day.c: for the deletions of lifecycle rules, a day has $DAY_SECONDS. */
+/* Replaces fs/s3/lifecycle/day_length.c: for the deletions of lifecycle rules, a day has
+ * $DAY_SECONDS. */
 #include "s3/lifecycle/lifecycle.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "s3/bucket/sorted.h"
+#include "s3/bucket/sorted_name_cache.h"
 
 #include <stdio.h>
 

@@ -7,8 +7,8 @@
 
 #include "../../store_double.h"
 
-#include "s3/object/upload.h"
-#include "vfs/vfs_annex.h"
+#include "s3/object/multipart_upload.h"
+#include "vfs/vfs_hidden_bucket_dirs.h"
 
 enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
 

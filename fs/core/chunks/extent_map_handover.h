@@ -1,0 +1,24 @@
+/* extent_map_handover: serializes extent maps for a mount's handover to a new process
+ * (store/handover_serialization.h). A stored segment is passed as the name of its chunk, and any
+ * other one with its bytes. */
+#ifndef TOYSTORE_FS_CORE_CHUNKS_EXTENT_MAP_HANDOVER_H
+#define TOYSTORE_FS_CORE_CHUNKS_EXTENT_MAP_HANDOVER_H
+
+#include "fs/core/chunks/extent_map.h"
+#include "fs/core/store/fs_priv.h"
+#include "fs/core/store/handover_serialization.h"
+
+/* The segments serialized so far, so that extent maps still share them after a handover. Set `fs`,
+ * and zero the rest. */
+struct segment_table {
+    struct fs *fs;
+    struct segments all;
+    struct map numbers; /* while writing: a segment's address -> its position in `all`, from 1 */
+};
+
+void segment_table_free(struct segment_table *table);
+
+/* Serializes `map`, or deserializes into an empty one. None of its data may be uploading. */
+void extent_map_state(struct state_io *io, struct segment_table *table, struct extent_map *map);
+
+#endif

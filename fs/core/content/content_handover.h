@@ -1,0 +1,16 @@
+/* content_handover: serializes an open file for a mount's handover to a new process
+ * (store/handover_serialization.h). */
+#ifndef TOYSTORE_FS_CORE_CONTENT_CONTENT_HANDOVER_H
+#define TOYSTORE_FS_CORE_CONTENT_CONTENT_HANDOVER_H
+
+#include "fs/core/content/content.h"
+#include "fs/core/store/handover_serialization.h"
+
+/* Returns true if the open file has no unpublished writes, and no operation in progress. */
+bool content_is_at_rest(const struct content *content);
+
+/* Serializes an idle open file, or deserializes into a new one. Includes its whole version, so that
+ * readers stay on it, but not its handle counts or the session of its locks. */
+void content_state(struct state_io *io, struct content *content);
+
+#endif

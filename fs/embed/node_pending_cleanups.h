@@ -1,0 +1,40 @@
+/* node_pending_cleanups: the unfinished cleanups of a process with a node
+ * (fs/core/store/pending_cleanups.h), at its start and its end. Those that remain at the end go
+ * into a spool (spool.h), from which a later node or command on this machine takes them.
+ *
+ * Except for the first two, these functions block. Call them on one thread, not the node's. */
+#ifndef TOYSTORE_FS_EMBED_NODE_PENDING_CLEANUPS_H
+#define TOYSTORE_FS_EMBED_NODE_PENDING_CLEANUPS_H
+
+#include "system/spool.h"
+
+struct leftovers;
+struct toystore;
+
+static inline struct spool_place leftovers_spool_place(const char *cluster, const char *data)
+{
+    return (struct spool_place){".leftovers", cluster, data, (size_t)1 << 30};
+}
+
+/* Returns the node's list of unfinished cleanups, which its file systems share. */
+struct leftovers *node_leftovers(struct toystore *node);
+
+/* Makes the node answer the orphaned-chunk sweep's InUse requests from the open files of all file
+ * systems in this process. Call it before the node runs, and only if the process stores no chunks
+ * by other means. */
+void node_report_open_files(struct toystore *node);
+
+/* Adopts the unfinished cleanups that ended processes have saved. Call it about once a second. */
+void node_leftovers_update(struct toystore *node);
+
+enum node_ending { NODE_STOPS, NODE_HANDS_OVER };
+/* Prepares the node to stop: refuses further path-based RPC (Coordinate) requests, and waits until
+ * the file systems have done their background work. Gives up after `limit_ms`, or when the cluster
+ * does not answer. */
+void node_leftovers_finish(struct toystore *node, enum node_ending ending, unsigned limit_ms);
+/* Undoes node_leftovers_finish(), after the handover to a new process has failed. */
+void node_leftovers_resume(struct toystore *node);
+/* Saves the unfinished cleanups in a local file, for a later process to finish. */
+void node_leftovers_save(struct toystore *node);
+
+#endif
