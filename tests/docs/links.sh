@@ -67,7 +67,7 @@ done < <(search -o '\bprotocol/[a-z0-9_-]+\.md(#[A-Za-z0-9_-]*)?')
 while IFS=: read -r file line text; do
     [[ $text == *[0-9] ]] || sed -n "$((line + 1))p" "$file" | grep -qE '^[ */#]*[0-9]' || continue
     fail "$file:$line cites PROTOCOL by a section number; write protocol/FILE.md#HEADING"
-done < <(search -o '\bPROTOCOL( [0-9]+|$)')
+done < <(search -o '(^|[^-_A-Z])PROTOCOL( [0-9]+|$)')
 
 said=$(awk '/^```/ {code++} code == 1 && !/^```/ {print substr($0, 1, 39)}' node/PROTOCOL.md |
     sed 's/ *$//')
