@@ -30,8 +30,9 @@ typedef int bucket_settings_edit_fn(void *arg, struct bucket_settings *settings)
 
 /* Reads a bucket's versioning, lock and lifecycle settings. -EPROTO: a newer release wrote them. */
 void bucket_settings_read(struct vfs_node *bucket, bucket_settings_done_fn *done, void *arg);
-/* Changes the settings durably, and passes the new ones to `done`. Starts the trusted clock before
- * it stores object lock or lifecycle rules. With object lock, it also confirms the bucket's name
+/* Changes the settings durably, and passes the new ones to `done`. Starts the trusted clock, by
+ * which locks expire, before it stores object lock or lifecycle rules. With object lock, it also
+ * accepts the bucket's current name, which ends any warning about a rename
  * (core/store/renamed_locked_buckets.h). Errors: that of `edit`; -EPERM from
  * bucket_settings_check(); -EOPNOTSUPP while a member is older than protocol version 7. */
 void bucket_settings_change(struct vfs_node *bucket, bucket_settings_edit_fn *edit,

@@ -15,7 +15,7 @@ struct cleanup_note {
     /* The file's chunks and extent pages. Once its file record is deleted, only this note lists
      * them. */
     struct piece_list pieces;
-    struct slice record; /* the file record's value, if the pieces are too many to list */
+    struct slice record; /* the file record's value, if its chunks and pages are too many to list */
 };
 
 void cleanup_note_encode(const struct cleanup_note *note, struct buf *out);

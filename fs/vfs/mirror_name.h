@@ -28,12 +28,14 @@ struct mirror_name {
     /* Ids of the mirror and of one transferred snapshot (a "cut"). Both are random, never 0, and
      * equal on source and receiver. */
     uint32_t mirror, cut;
-    /* Number of failovers of the mirror. If both sides are sources, the higher epoch is in use. */
+    /* Number of failovers of the mirror. If both sides are sources, the one with the higher epoch
+     * is in use. */
     uint32_t epoch;
     enum cut_state state;
 };
 
-/* Returns a name with the label and the path hash of `directory`, a normalized key. */
+/* Returns a mirror snapshot name with only `label` and `path` set, from the mirrored `directory`, a
+ * normalized key. */
 struct mirror_name mirror_name_of(const char *directory);
 void mirror_name_format(const struct mirror_name *name, char ret[SNAPSHOT_NAME_SIZE_MAX + 1]);
 /* Formats LABEL-PATH-MIRROR, which names the mirror in `toystore status` and in metrics. */

@@ -43,8 +43,8 @@ void pax_comment(struct buf *records, struct slice text);
 
 /* Appends a global header with a comment. */
 void pax_global_comment(struct buf *out, struct slice text);
-/* Appends the headers of a member. The caller then writes the data of the file, or of all pieces,
- * and pads it with zeros to a multiple of PAX_BLOCK. */
+/* Appends the headers of an archive member. The caller then writes the data of the file, or of all
+ * data ranges of a sparse one, and pads it with zeros to a multiple of PAX_BLOCK. */
 void pax_begin(struct buf *out, const struct pax_entry *entry);
 
 #endif

@@ -53,13 +53,14 @@ struct trusted_time {
 bool clock_record_decode(struct slice value, struct clock_record *ret);
 void clock_record_encode(const struct clock_record *record, struct buf *out);
 struct trusted_time trusted_time_of(const struct clock_record *record, int64_t wall_ns);
-/* Returns the latest time at which a file with the time stamp `stamp_ns` can have been written. */
+/* Returns the latest time at which a file with the time stamp `stamp_ns` can have been written,
+ * allowing for wall clocks that were behind. */
 int64_t trusted_time_of_stamp(const struct trusted_time *time, int64_t stamp_ns);
 
 /* One process's estimate of the trusted time, by its monotonic clock. All zeroes: none yet. */
 struct clock_estimate {
     int64_t passed_ns;
-    uint64_t at_ns; /* monotonic time at which `passed_ns` was valid */
+    uint64_t at_ns; /* monotonic time at which the trusted time was estimated as `passed_ns` */
     uint64_t confirmations;
 };
 /* Advances this process's `estimate` of the trusted time to the monotonic time `now_ns`, and merges

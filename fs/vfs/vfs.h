@@ -135,7 +135,7 @@ void vfs_abandon(struct vfs *vfs);
 /* Takes a reference to a node and returns the node, which then outlives the callback. A path with
  * it as `at` costs no lookups above it. */
 struct vfs_node *vfs_node_ref(struct vfs_node *node);
-void vfs_node_unref(struct vfs_node *node); /* accepts NULL */
+void vfs_node_unref(struct vfs_node *node); /* releases a reference; accepts NULL */
 /* Returns the key below which a directory's entries are stored. Borrowed until the next call. */
 struct slice vfs_node_prefix(const struct vfs_node *directory);
 /* Returns the path by which a directory was found, without symbolic links. The caller frees it. */

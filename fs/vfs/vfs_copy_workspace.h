@@ -10,16 +10,19 @@
 
 #include "vfs/vfs.h"
 
-/* Creates and opens the workspace `name`. It is the result's `node`, which the caller must keep, as
- * well as `destination` (NULL: the root), until vfs_workspace_close(). */
+/* Creates and opens the workspace `name`: a hidden directory in the trash, in which a copy is built
+ * for `destination`. It is the result's `node`, which the caller must keep, as well as
+ * `destination` (NULL: the root), until vfs_workspace_close(). */
 void vfs_workspace_open(struct vfs *vfs, struct vfs_node *destination, const char *name,
                         vfs_done_fn *done, void *arg);
-/* Renames the workspace's only entry, `from`, to `to` in the destination, without replacing.
- * -ENOENT: a reaper has begun to delete it, or the destination was removed. */
+/* Moves a finished copy, `from`, the only entry of its hidden workspace directory, to `to` in the
+ * destination, without replacing. -ENOENT: the trash reaper has begun to delete the workspace, or
+ * the destination was removed. */
 void vfs_workspace_publish(struct vfs_path from, struct vfs_path to, vfs_done_fn *done, void *arg);
 /* Returns true if a vfs_workspace_publish() that failed with `error` certainly had no effect. */
 bool vfs_workspace_is_refusal(int error);
-/* Makes the workspace an ordinary tree in the trash. */
+/* Ends the use of the hidden directory in which a copy was built. It stays in the trash, as an
+ * ordinary removed tree. */
 void vfs_workspace_close(struct vfs_node *workspace);
 
 #endif

@@ -18,9 +18,9 @@ void vfs_rmdir_expendable(struct vfs *vfs, struct vfs_path path, struct toystore
                           vfs_done_fn *done, void *arg);
 
 enum { VFS_MARK_SIZE = 17 };
-/* Computes the value of the `mark` attribute for a directory that a user has asked to remove once
- * it is empty. With that value, the directory is expendable despite its own attributes, until they
- * change. */
+/* Computes the value of the xattr that marks auto-created directories, for a directory that a user
+ * has asked to remove once it is empty. With that value, vfs_prune_expendable() removes the
+ * directory despite its own attributes, until they change. */
 void vfs_mark_of_deleted(const struct vfs_node *directory, char ret[VFS_MARK_SIZE]);
 
 #endif

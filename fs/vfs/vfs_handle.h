@@ -15,7 +15,8 @@ void vfs_stat_handle(struct vfs *vfs, struct slice handle, vfs_done_fn *done, vo
 
 /* Finds the current key of a directory or regular file, as `kind` says, from its FILEID and an
  * earlier key, which may be empty. The result has only `attr.st_nlink`, and the key in `bytes`.
- * That is empty if all names are in link buckets. -ENOENT: no name was found. */
+ * That is empty if all names are in the file's overflow lists of hard links. -ENOENT: no name was
+ * found. */
 void vfs_locate(struct vfs *vfs, const struct toystore_op *file, mode_t kind, struct slice key,
                 vfs_done_fn *done, void *arg);
 

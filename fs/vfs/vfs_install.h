@@ -17,12 +17,13 @@
 /* Returns an empty file without a name, for vfs_write() and vfs_install(). */
 struct vfs_file *vfs_stage(struct vfs *vfs);
 
-/* Sets the path at which a staged or edited file will be installed, so that its data gets the
- * storage class of that place. The path need not exist. Call before the first write. */
+/* Sets the path at which a file from vfs_stage() or vfs_edit() will be installed, so that its data
+ * gets the storage class of that place. The path need not exist. Call before the first write. */
 void vfs_set_destination(struct vfs_file *file, struct vfs_path path);
 
-/* Declares that a staged or edited file gets data from `original`, a result of vfs_inspect(). As a
- * new file it then gives its group and others no permission that the original withholds. */
+/* Declares that a file from vfs_stage() or vfs_edit() gets data from `original`, a result of
+ * vfs_inspect(). As a new file it then gives its group and others no permission that the original
+ * withholds. */
 void vfs_limit_access(struct vfs_file *file, const struct vfs_result *original);
 
 /* Flags that set all attributes of an installed file, so that it inherits nothing from its
@@ -54,7 +55,7 @@ struct vfs_placement {
     uint64_t twin;
 };
 
-/* Gives a staged file its name, or an edited file (below) one more name.
+/* Gives a file from vfs_stage() its name, or one from vfs_edit() one more name.
  *
  * The file takes over the owner, mode, ACL and other extended attributes of a regular file that it
  * replaces, except for the privileges that a write removes. That file's other hard links keep it.
@@ -63,15 +64,15 @@ struct vfs_placement {
  * The result's `version` is the one that was installed.
  *
  * The file stays open. After -EEXIST or -ECANCELED the call may be repeated; otherwise only
- * vfs_close() is allowed. -EISDIR: the name is a directory, and not an empty implicit one.
- * -ENOENT: `path.at` was removed. -E2BIG: the extended attributes do not fit. -EAGAIN: other
- * clients won too many races, or changed or removed an edited file. A failure may leave empty
- * implicit directories. */
+ * vfs_close() is allowed. -EISDIR: the name is a directory, and not an empty implicit
+ * (auto-created) one. -ENOENT: `path.at` was removed. -E2BIG: the extended attributes do not fit.
+ * -EAGAIN: other clients won too many races, or changed or removed an edited file. A failure may
+ * leave empty implicit directories. */
 void vfs_install(struct vfs_file *file, struct vfs_path path, const struct vfs_placement *placement,
                  vfs_done_fn *done, void *arg);
-/* Makes the path an explicit directory, that is, one without the mark of implicit directories, and
- * sets its extended attributes. With `exclusive`, -EEXIST if it is one already. `if_version` is not
- * allowed. */
+/* Makes the path an explicit directory, that is, one without the xattr that marks auto-created
+ * directories, and sets its extended attributes. With `exclusive`, -EEXIST if it is one already.
+ * `if_version` is not allowed. */
 void vfs_install_directory(struct vfs *vfs, struct vfs_path path,
                            const struct vfs_placement *placement, vfs_done_fn *done, void *arg);
 /* Checks whether vfs_install() of `size` bytes at `path` would now exceed a quota, and fails with
@@ -81,8 +82,8 @@ void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_d
 /* Like vfs_check_quota(), but the file that is replaced keeps counting (VFS_CHARGE_ADDS). */
 void vfs_check_quota_beside(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                             void *arg);
-/* Removes the directories of the path that have `mark` and are empty, deepest first, but not the
- * first `keep` of them, and none that has a quota. The path need not exist. */
+/* Removes the directories of the path that have the xattr `mark` and are empty, deepest first, but
+ * not the first `keep` of them, and none that has a quota. The path need not exist. */
 void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
                vfs_done_fn *done, void *arg);
 
@@ -92,8 +93,8 @@ const struct store_face *vfs_face(const struct vfs *vfs);
 /* ---- hidden directories ---- */
 
 enum vfs_missing { VFS_MISSING_FAILS, VFS_MISSING_IS_MADE };
-/* Finds the directory `name` outside the tree, for use as `at`. No path, mount, backup or quota
- * reaches such a directory. */
+/* Finds the hidden directory `name`, outside the user's tree, for use as vfs_path.at. No path,
+ * mount, backup or quota reaches such a directory. */
 void vfs_hidden(struct vfs *vfs, const char *name, enum vfs_missing missing, vfs_done_fn *done,
                 void *arg);
 
@@ -107,16 +108,17 @@ void vfs_edit(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *ar
 struct vfs_range {
     uint64_t offset, size;
 };
-/* Turns `range` of an edited file into a hole. */
+/* Turns `range` of a file from vfs_edit() into a hole. */
 void vfs_punch(struct vfs_file *file, struct vfs_range range);
 /* Returns the number of the file's bytes that are not in holes. */
 uint64_t vfs_stored(const struct vfs_file *file);
-/* Replaces the contents of an edited file by the concatenation of its `ranges`. No data is read or
- * copied. Call vfs_load_extents() first. The publication fails with -EAGAIN if the file has changed
- * since it was opened. */
+/* Replaces the contents of a file from vfs_edit() by the concatenation of its `ranges`. No data is
+ * read or copied. Call vfs_load_extents() first. The publication fails with -EAGAIN if the file has
+ * changed since it was opened. */
 void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t count);
-/* Publishes the changes durably, on top of those of other clients, and closes the file. -ECANCELED:
- * the file was removed, or has lost the extended attribute `mark`, a string constant. */
+/* Publishes the changes to a file from vfs_edit() durably, on top of those of other clients, and
+ * closes the file. -ECANCELED: the file was removed, or has lost the extended attribute `mark`, a
+ * string constant. */
 void vfs_edit_commit(struct vfs_file *file, const char *mark, vfs_done_fn *done, void *arg);
 
 #endif

@@ -11,7 +11,7 @@ struct vfs_install_call {
     unsigned races, mkdir_races;
     /* Highest directory in which this try has created a subdirectory, or NULL. */
     struct vfs_node *changed;
-    vfs_report_fn *made; /* callback of vfs_make_marked() */
+    vfs_report_fn *made; /* callback for the creation of a missing directory (vfs_make_marked()) */
 };
 
 static inline struct vfs_install_call *vfs_install_call_of(struct vfs_call *call)
@@ -27,8 +27,9 @@ bool vfs_pause_after_race(struct vfs_install_call *install, void (*resume)(void 
  * `*ret_xattrs`. */
 struct toystore_attributes vfs_inherit(const struct vfs_node *dir, mode_t kind,
                                        struct blob **ret_xattrs);
-/* Creates call.name in call.dir as a directory with the placement's mark. Reports 0 if the name
- * exists now. If call.dir is known to be removed, reports as vfs_leave_dead() does. */
+/* Creates call.name in call.dir as a directory with the xattr that marks it as auto-created.
+ * Reports 0 if the name exists now. If call.dir is known to be removed, cleans up and reports as
+ * vfs_leave_dead() does. */
 void vfs_make_marked(struct vfs_install_call *install, vfs_report_fn *done);
 /* Callback of vfs_confirm(). `dead` is a directory on the path that was removed; it is NULL if all
  * exist, and with an error. */
@@ -39,8 +40,9 @@ typedef void vfs_confirmed_fn(struct vfs_call *call, int error, struct vfs_node 
 void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_confirmed_fn *done);
 /* Updates the times of the ancestors of `dir` in which this call has created a directory. */
 void vfs_confirmed_changed(struct vfs_install_call *install, struct vfs_node *dir);
-/* Cleans up after the removal of `dead`, which is `dir` or an ancestor: removes the empty implicit
- * directories from `dir` up to it. Reports VFS_AGAIN, or -ENOENT if path.at is gone too. */
+/* Cleans up after the removal of `dead`, which is `dir` or an ancestor: removes the empty
+ * auto-created directories from `dir` up to it. Reports VFS_AGAIN, or -ENOENT if path.at is gone
+ * too. */
 void vfs_leave_dead(struct vfs_install_call *install, struct vfs_node *dir, struct vfs_node *dead,
                     vfs_report_fn *done);
 
@@ -52,7 +54,8 @@ void vfs_install_call_init(struct vfs_install_call *install, const struct vfs_ca
                            const struct vfs_placement *placement, vfs_done_fn *done, void *arg);
 void vfs_install_call_release(struct vfs_call *call);
 /* Gives `file` the owner, mode and extended attributes of `target` if that is a regular file, or
- * else those inherited from call.dir, and then the placement's; see vfs_install(). */
+ * else those inherited from call.dir, and then those that the caller's options set; see
+ * vfs_install(). */
 int vfs_take_attributes(const struct vfs_install_call *install, struct vfs_file *file,
                         const struct seen *target);
 /* Returns the bytes that the entry `seen` counts against quotas. */
@@ -66,8 +69,8 @@ int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uin
 /* Reads the lists of quotas and of storage classes again. */
 void vfs_read_directory_lists(struct vfs_call *call, vfs_report_fn *done);
 /* Returns true if the directory `node`, in the version `seen`, can be removed without losing a
- * quota, storage class or attributes. Call vfs_read_directory_lists() first. `mark` names the
- * attribute that may have a value from vfs_mark_of_deleted(), or is NULL. */
+ * quota, storage class or attributes. Call vfs_read_directory_lists() first. `mark`, or NULL, names
+ * the xattr that may allow the loss of the attributes (vfs_mark_of_deleted()). */
 bool vfs_is_expendable(const struct vfs_node *node, const struct seen *seen, const char *mark);
 
 #endif

@@ -14,11 +14,13 @@ struct install {
     /* The remaining fields describe the current try. */
     struct seen target;     /* directory entry that the name has now; kind TOMBSTONE if none */
     struct toystore_op put; /* op id (version) of the entry that this call has put */
-    uint64_t record_ns;     /* monotonic time at which the RECORD state began */
+    uint64_t record_ns;     /* monotonic time at which storing the file record began */
     /* Target directory or ancestor that was found removed, or NULL; borrowed. */
     struct vfs_node *dead;
-    bool is_synced;    /* true once the file record and all data that it refers to are durable */
-    bool is_confirmed; /* true if vfs_confirm() checked the ancestors while the name had an entry */
+    bool is_synced; /* true once the file record and all data that it refers to are durable */
+    /* True if the ancestor directories were found to exist durably (vfs_confirm()) while the name
+     * had an entry. */
+    bool is_confirmed;
 };
 
 /*   WALK      resolves the path, as far as its directories exist
@@ -61,17 +63,18 @@ static inline bool target_is_absent(const struct seen *target)
     return target->kind == TOYSTORE_TOMBSTONE;
 }
 
-/* Returns a struct seen with only the id of the file being installed. The functions of
- * chunks/links.h then read the file's record themselves. */
+/* Returns a directory entry (struct seen) with only the id of the file being installed. The
+ * functions of chunks/links.h then read the file's record themselves. */
 static inline struct seen install_own_file(const struct install *install)
 {
     return (struct seen){.file = vfs_content(install->file)->file};
 }
 
 /* ---- vfs_install.c ---- */
-/* Checks the transition and the invariant, and runs the new state, which may free `install`. */
+/* Moves a vfs_install() call to `state`, after checking the transition and the invariant, and runs
+ * that state, which may free `install`. */
 void install_enter(struct install *install, unsigned state);
-/* Ends the current try with 0, a negative errno or VFS_AGAIN. */
+/* Ends one try of vfs_install() with 0, a negative errno, or VFS_AGAIN to retry. */
 void install_end_try(struct install *install, int outcome);
 
 /* ---- vfs_install_put.c ---- */

@@ -7,8 +7,8 @@
 #include "vfs/vfs.h"
 
 struct vfs_sorted_range {
-    struct slice from;   /* position in name order at which the page starts */
-    struct slice prefix; /* only entries whose position starts with this prefix are listed */
+    struct slice from;   /* sort key (S3 name order) at which the page starts */
+    struct slice prefix; /* only entries whose sort key starts with this prefix are listed */
     size_t limit;        /* most entries in the page; at least 1, and capped at VFS_LIST_MAX */
 };
 

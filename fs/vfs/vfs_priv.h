@@ -44,7 +44,8 @@ struct vfs {
     size_t changed_next;
     /* Hash cache of directories that vfs_confirm() has made durable. */
     uint64_t synced[VFS_SYNCED_MAX];
-    uint32_t listings;       /* counter that gives each listing a caller id of its own */
+    /* Counter that gives each directory listing its own fake pid in the file layer. */
+    uint32_t listings;
     bool root_has_no_record; /* true if the root directory had no stored record when last read */
     /* Number of API functions on the stack; callbacks are deferred while it is nonzero. */
     unsigned starting;
@@ -74,8 +75,8 @@ struct vfs_file {
     struct vfs *vfs;
     struct vfs_node *node;
     uint64_t handle;
-    struct toystore_op version;   /* version of the file that is being read */
-    bool large;                   /* true if the file is counted in vfs->large_files */
+    struct toystore_op version; /* version of the file that is being read */
+    bool large; /* true if the file counts in vfs->large_files, which suspends the quorum timeout */
     struct content_access access; /* extent page state for vfs_extent_at() and vfs_load_extents() */
 
     /* The remaining fields are used only for writing. */
@@ -91,7 +92,9 @@ struct vfs_file {
     struct vfs_condition condition;
     uint64_t written, allowance; /* bytes written so far, and the most that quotas allow */
     int error;                   /* error of a failed write, which also fails the commit; or 0 */
-    struct blob *withheld;       /* xattrs that record the limits of vfs_limit_access(), or NULL */
+    /* Xattrs that list the group and other permissions that the source of this file's data denies
+     * (vfs_limit_access()), or NULL. */
+    struct blob *withheld;
     /* Id of the write that made the copied contents (vfs_set_origin()); 0 for none. */
     uint64_t origin;
     bool is_blind; /* true if the name could not be read, so the file was created with mode 0600 */
@@ -169,7 +172,7 @@ extern const struct fs_caller vfs_caller;
  * that struct. */
 void vfs_call_init(struct vfs_call *call, const struct vfs_call_kind *kind, struct vfs *vfs,
                    struct vfs_path path, vfs_done_fn *done, void *arg);
-/* Returns a call that needs no struct of its own. */
+/* Allocates and initializes a call that needs no state beyond struct vfs_call. */
 struct vfs_call *vfs_call_new(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 void vfs_call_start(struct vfs_call *call, vfs_step_fn *first);
 /* Starts a call by running `first`, which runs again if the call is restarted after a race.
@@ -225,13 +228,14 @@ enum {
     VFS_WALK_PARTIAL = 1 << 11, /* also stop at a missing directory, which is then call->name */
     VFS_WALK_CORRUPT = 1 << 12  /* continue without a node if the name's only copy is corrupt */
 };
-/* Resolves call->path. Reports VFS_AGAIN only with VFS_MAKE_PARENTS. */
+/* Resolves call->path, and passes the outcome to `done`. That is VFS_AGAIN (retry) only with
+ * VFS_MAKE_PARENTS. */
 void vfs_walk_reporting(struct vfs_call *call, unsigned flags, vfs_report_fn *done);
-/* Like vfs_walk_reporting(), but runs `next` after success, and passes all else to vfs_finish(). */
+/* Resolves call->path and runs `next`. Any outcome but success goes to vfs_finish() instead. */
 void vfs_walk(struct vfs_call *call, unsigned flags, vfs_step_fn *next);
 /* Returns true if call->name is the last component of the path. */
 bool vfs_walk_at_last(const struct vfs_call *call);
-/* Looks call->name up again and continues the last walk, which then reports again. */
+/* Looks call->name up again and continues the last path resolution, whose callback runs again. */
 void vfs_walk_resume(struct vfs_call *call);
 /* Sets call->key to the key of call->name in call->dir. */
 int vfs_find_key(struct vfs_call *call);
@@ -260,14 +264,16 @@ void vfs_describe_xattrs(struct vfs_call *call, struct slice list);
 /* Returns the encoded extended attributes of an entry that was read together with its file record.
  * They are borrowed from `seen`. */
 struct slice vfs_xattrs_of(const struct seen *seen);
-/* Logs the origin that vfs_set_origin() has given. It must follow every change of the contents. */
+/* Adds to the file's unpublished changes an xattr with the id of the write that it is a copy of
+ * (vfs_set_origin()). Call it after all changes of the contents. */
 void vfs_store_origin(struct vfs_file *file);
 
 /* ---- vfs_snapshot_exclusion.c ---- */
 /* Excludes a staged file from automatic snapshots if new files in `dir` are excluded
  * (inodes/snapshot_exclusion.h). `dir` may be NULL. */
 void vfs_inherit_snapshots(struct vfs_file *file, const struct vfs_node *dir);
-/* Returns true if `file` may be installed in `dir` only after vfs_flag_transient_files(). */
+/* Returns true if automatic snapshots omit the non-empty `file`, and `dir` must be flagged as
+ * having such files (vfs_flag_transient_files()) before the file is installed there. */
 bool vfs_needs_transient_flag(const struct vfs_file *file, const struct vfs_node *dir);
 /* Flags `dir` as having files that automatic snapshots omit. -EEXIST: it has a setting already. */
 void vfs_flag_transient_files(struct vfs_node *dir, void (*done)(void *arg, int error), void *arg);
@@ -331,13 +337,13 @@ struct vfs_place_call {
     vfs_entry_fn *create;
     vfs_report_fn *placed;
 };
-/* Creates an object as call.name in call.dir. If call.node has that name now, `existing` decides
- * between replacing it and -EEXIST. `create` makes the new entry exclusively; `attributes` are then
- * applied to it. */
+/* Creates a directory entry call.name in call.dir. If call.node has that name now, `existing`
+ * decides between replacing it and -EEXIST. `create` makes the new entry exclusively; `attributes`
+ * are then applied to it. */
 void vfs_place(struct vfs_place_call *place, vfs_entry_fn *create, vfs_report_fn *done);
 /* A vfs_entry_fn that makes the name a hard link to place->made. */
 void vfs_link_entry(struct vfs_place_call *place, const char *name, fs_done_fn *done);
-/* The `release` hook (struct vfs_call_kind) of a vfs_place_call. */
+/* Releases the resources of a vfs_place_call; it is the call's vfs_call_kind.release hook. */
 void vfs_place_release(struct vfs_call *call);
 
 /* ---- vfs_remove.c ---- */

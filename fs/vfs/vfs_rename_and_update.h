@@ -5,16 +5,16 @@
 
 #include "vfs/vfs.h"
 
-/* Renames like rename(2). The text of `to` must be a single name in the directory `to.at`.
- * A directory can only be renamed within its parent, or moved into or out of a directory from
- * vfs_set_staging(). */
+/* Renames like rename(2). The text of `to` must be a single name in the directory `to.at`. A
+ * directory can only be renamed within its parent, or moved into or out of a staging directory
+ * (vfs_set_staging()). */
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
                 void *arg);
 /* Like vfs_rename(), but fails with -EEXIST if `to` exists. */
 void vfs_rename_exclusive(struct vfs *vfs, struct vfs_path from, struct vfs_path to,
                           vfs_done_fn *done, void *arg);
 /* Like vfs_rename_exclusive(), into or out of the trash (vfs_trash.h). -ECANCELED: `from` does not
- * have the FILEID `file`; none allows any. */
+ * have the FILEID `file`, unless that is zero. */
 void vfs_rename_at_trash(struct vfs *vfs, struct vfs_path from, struct toystore_op file,
                          struct vfs_path to, vfs_done_fn *done, void *arg);
 

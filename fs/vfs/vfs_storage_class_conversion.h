@@ -17,7 +17,8 @@ void vfs_rewrite(struct vfs *vfs, struct vfs_path path, vfs_progress_fn *progres
                  vfs_done_fn *done, void *arg);
 
 /* Like vfs_rewrite(), with the storage class of `directory`, which must last until `done`. If
- * `progress` is NULL, converts nothing, and the result's `size` is 0 only if nothing is due. */
+ * `progress` is NULL, converts nothing, and the result's `size` is 0 only if no chunk needs
+ * conversion. */
 void vfs_rewrite_as(struct vfs *vfs, struct vfs_path path, const struct vfs_node *directory,
                     vfs_progress_fn *progress, vfs_done_fn *done, void *arg);
 

@@ -9,7 +9,8 @@ void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
 /* Like vfs_find_trash(), but creates it if necessary. It is then durable. */
 void vfs_make_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
 /* Like vfs_stat(), but fails with -EPERM if `path` is an S3 bucket that has object versions, and
- * with -ENOENT if it leads through a stale name (core/entries/stale_dir_name.h). */
+ * with -ENOENT if it leads through the outdated one of two names that diverged renames gave a
+ * directory (core/entries/stale_dir_name.h). */
 void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
 /* Moves an entry into the trash as `name`, which must be unused. For a directory, that is atomic
  * and durable. Errors: -EBUSY for the root; -EPERM for a bucket with versions; -ECANCELED as for
@@ -23,11 +24,12 @@ void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, struct toystore_op
 /* Durably flags `directory`, so that it cannot be renamed. -ENOENT: it is no longer `name`. */
 void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,
                        vfs_done_fn *done, void *arg);
-/* Removes the flag that vfs_flag_in_trash() sets, if `directory` has it. */
+/* Lets `directory` be renamed again: removes the flag of vfs_flag_in_trash(), if it is set. */
 void vfs_unflag_in_trash(struct vfs_node *parent, const char *name,
                          const struct vfs_node *directory, vfs_done_fn *done, void *arg);
-/* Deletes an entry that VFS_LIST_NAMES has given a `version`, with a single put. Updates neither
- * the times of `parent` nor any quota. -ECANCELED: the entry has changed. */
+/* Deletes an entry of a tree in the trash with a single put. `version` is the entry's, from a
+ * listing with VFS_LIST_NAMES. Updates neither the times of `parent` nor any quota. -ECANCELED: the
+ * entry has changed. */
 void vfs_discard(struct vfs_node *parent, const char *name, struct toystore_op version,
                  vfs_done_fn *done, void *arg);
 

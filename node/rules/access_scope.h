@@ -19,9 +19,9 @@ struct access_scope {
     uint8_t below[ACCESS_SCOPE_KEY_MAX]; /* key of the directory to which access is limited */
 };
 
-/* Appends the scope's name to `ret`. Bytes other than visible ASCII, '%', and ':' (which ends a
- * user name in HTTP) are written as %XX. Returns false for an invalid scope; write access to the
- * whole tree requires the secret. */
+/* Appends the name of a credential's scope, such as "r/photos", to `ret`. '%', ':' (which ends a
+ * user name in HTTP) and bytes other than visible ASCII are written as %XX. Returns false for an
+ * invalid scope; write access to the whole tree requires the secret. */
 bool access_scope_format(bool writes, struct slice below, struct buf *ret);
 /* Parses a scope name. Returns false if it is invalid. */
 bool access_scope_parse(struct slice name, struct access_scope *ret);

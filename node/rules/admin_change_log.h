@@ -27,7 +27,8 @@ struct admin_list {
     struct admin_entry *entries; /* array owned by the list; the entries' slices are borrowed */
     size_t count;
     uint64_t last_number;
-    /* Highest layout number among the entries that were dropped for space. */
+    /* Highest cluster layout number in the log entries dropped for space. Entries for layouts up to
+     * it are not added again. */
     uint32_t dropped_layout;
 };
 

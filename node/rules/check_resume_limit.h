@@ -15,8 +15,9 @@ struct job_times {
 
 /* A repair whose result no command has reported yet. */
 struct open_round {
-    struct job_times times; /* timing of the repair; zero if no repair is open */
-    bool has_damage;        /* true if the repair found corrupt data that is still unrepaired */
+    /* Timing of the repair; zero if no repair's result is still unreported. */
+    struct job_times times;
+    bool has_damage; /* true if the repair found corrupt data that is still unrepaired */
 };
 
 /* Returns true if an interrupted job may resume at `now_us`. It may not after a clock was set back,
@@ -29,9 +30,9 @@ static inline bool job_may_continue(const struct job_times *times, uint64_t now_
            now_us <= times->began_us + (1 + PAUSE_PER_WORK) * times->worked_us;
 }
 
-/* Returns the number of keys below which an interrupted job restarts instead of resuming.
- * `buffer_size` is that of the sorters, or 0 for the default; a small one stands for a large
- * store. */
+/* Returns the number of keys below which an interrupted check or repair restarts instead of
+ * resuming. `buffer_size` is that of its sorters, or 0 for the default; a small buffer lowers the
+ * limit, so that a small store behaves like a large one. */
 static inline uint64_t job_keys_min(uint32_t buffer_size)
 {
     return max_u64((buffer_size != 0 ? buffer_size : SCRATCH_BUFFER_SIZE) / 128, 16);

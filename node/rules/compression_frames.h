@@ -12,9 +12,10 @@
 
 enum { FRAME_SIZE = 64 << 10 };
 
-/* Returns the stored form of `value`, which is not empty, and its table. Both are in `arena`, or
- * the stored form is `value` itself if no frame is compressed. Compression is given up if the first
- * frame looks random, or shrinks by less than an eighth. */
+/* Encodes the non-empty `value` as 64 KiB frames. Returns that stored form, and the table of the
+ * frames' sizes and checksums. Both are in `arena`, or the stored form is `value` itself if no
+ * frame is compressed. Compression is given up if the first frame looks random, or shrinks by less
+ * than an eighth. */
 struct slice frames_encode(struct arena *arena, struct slice value, bool compress,
                            struct slice *ret_table);
 
@@ -40,7 +41,8 @@ bool frames_span_within(struct slice table, uint64_t stored_size, uint64_t offse
 bool frames_decode(struct arena *arena, struct slice table, const struct frame_span *span,
                    struct slice stored, struct slice *ret_range);
 
-/* Like frames_span() and frames_decode() together, for the whole stored form. */
+/* Decodes `size` bytes at `offset` of a value from all its frames, `stored`: frames_span() and
+ * frames_decode() together. */
 bool frames_read(struct arena *arena, struct slice table, struct slice stored, uint64_t offset,
                  uint64_t size, struct slice *ret_range);
 

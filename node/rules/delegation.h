@@ -41,8 +41,8 @@
  * become. */
 #define KEY_DELEGATION_MOVED ".toystore/delegation/moved"
 
-/* Returns true for the record of a directory that is still delegated, so that other clients must
- * not enter it yet. */
+/* Returns true for the record of a directory that is still delegated to one mount, so that other
+ * clients must not enter it yet. */
 static inline bool directory_is_delegated(enum toystore_kind kind,
                                           const struct toystore_attributes *attributes)
 {

@@ -17,8 +17,10 @@
 #define KEY_MERGE_RECEIPTS ".toystore/config/merged-"
 
 struct fork_facts {
-    struct era era; /* era (layout and epoch) of the merge; every source has recorded it */
-    /* Era of the last tombstone collection; registers may have forgotten earlier puts. */
+    /* Era (layout and epoch) of the merge; every replica that it copies from has recorded it. */
+    struct era era;
+    /* Era (layout and epoch) of the last tombstone collection; registers may have forgotten earlier
+     * puts. */
     struct era collected;
     /* Earliest time of a put that this replica has accepted since its rollback; 0 if it is not
      * known to have accepted any. */
@@ -42,8 +44,9 @@ enum fork_outcome fork_merge(struct arena *arena, struct slice key, const struct
                              const struct record *own, const struct record *theirs,
                              struct record *ret);
 
-/* If `reg` results from a merge that has displaced a version, returns the `cover` entry that
- * identifies this version, and has the era of the merge. Otherwise returns NULL. */
+/* If `reg` results from a merge that had to drop a version, because it cannot be a sibling, returns
+ * the causal history entry (`cover`) that identifies this version and has the merge's era.
+ * Otherwise returns NULL. */
 const struct cover *fork_find_displaced(const struct reg *reg);
 /* Returns true if two versions of the directory `key` have the same prefix for their entries. */
 bool fork_has_same_entries(struct slice key, const struct version *a, const struct version *b);

@@ -11,10 +11,10 @@
 struct replica_evidence {
     uint32_t answering;
     uint32_t recovering; /* replicas that have lost state */
-    uint32_t unknown;    /* replicas that may be recovering */
+    uint32_t unknown;    /* replicas that may have lost state, which has not been ruled out */
     uint32_t caught_up;  /* replicas with every key acknowledged before the oldest live layout */
     uint32_t compared;   /* replicas with every acknowledged key, by tolerance_compare() */
-    uint32_t has_bodies; /* replicas that have the body of every chunk whose head they store */
+    uint32_t has_bodies; /* replicas that have the data of every chunk whose metadata they store */
     uint32_t hinted;     /* replicas for which another node holds hints */
     uint32_t full;       /* replicas that are full, and refuse new data */
     bool is_empty;       /* true if the replicas in `compared` have no keys */

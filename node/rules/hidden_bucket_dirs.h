@@ -28,9 +28,11 @@ void annex_key(struct buf *out, struct slice outer, struct slice owner_prefix,
  * collide with the directory for "a/b", and the name cannot grow, so its last byte becomes invalid
  * UTF-8: an ASCII byte gets the high bit, and a continuation byte becomes a lead byte. */
 void annex_list_name_encode(char *key);
-/* Reverses annex_list_name_encode(), in place. A name that is valid UTF-8 stays as it is. */
+/* Turns the file name of a version list back into its S3 object's name, in place. A name that is
+ * valid UTF-8 stays as it is. */
 void annex_list_name_decode(char *name);
-/* Returns the last byte that the non-empty `name` would have after annex_list_name_decode(). */
+/* Returns the last byte of the S3 key whose version list has the non-empty file name `name`, as
+ * annex_list_name_decode() would give it. */
 uint8_t annex_list_name_last_byte(struct slice name);
 
 /* The parent of the hidden directories. */
@@ -52,14 +54,16 @@ static_assert((FLAG_VERSIONED & DIRECTORY_DELEGATED) == 0, "a bucket is not dele
  * FLAG_VERSIONED, and this *tally* in `rdev`. A tally and a twin number both begin with the *slot*
  * of their key, a short hash, so a check compares lists with data files without reading either. */
 struct version_tally {
-    uint32_t needed;  /* number of version data files that must exist */
-    uint32_t allowed; /* number that may exist: `needed` plus those of unfinished changes */
+    uint32_t needed; /* number of version data files that must exist */
+    /* Number of data files that may exist: `needed` plus those of unfinished changes. */
+    uint32_t allowed;
 };
 
 uint64_t version_twin(struct slice key, struct op_id identity);
 uint64_t version_tally_pack(struct slice key, struct version_tally tally);
 struct version_tally version_tally_unpack(uint64_t rdev);
-/* Returns the key hash with which a packed tally or a twin number begins. */
+/* Returns the short hash of the S3 object's key in `rdev`, which is a version list's packed file
+ * count (version_tally_pack()) or a version's number (version_twin()). */
 uint16_t version_slot(uint64_t rdev);
 
 /* Key prefix, and name within the bucket, under which a check reports a key hash (slot) whose

@@ -7,7 +7,7 @@
 
 /* Returns `key` followed by `suffix`. The last component is shortened if it would be too long. */
 struct blob *key_with_suffix(struct slice key, const char *suffix);
-/* Returns the key of a recreated directory whose last name, `key`, is taken
+/* Returns KEY.restored-NUMBER, the key for a recreated directory whose former name, `key`, is taken
  * (protocol/directory-rename.md#removed-parents). */
 struct blob *key_restored(struct slice key, uint64_t number);
 

@@ -29,11 +29,13 @@ enum listing_range { LISTING_MAIN, LISTING_DELETED, LISTING_SORTED };
  * `cookie` is ignored. */
 void listing_row(struct buf *out, enum listing_range range, struct slice directory, uint64_t cookie,
                  struct slice name);
-/* Appends the name of the key's row in LISTING_MAIN or LISTING_DELETED. */
+/* Appends the index key of the listing row of the store key `key`, in LISTING_MAIN or
+ * LISTING_DELETED. */
 void listing_row_of_key(struct buf *out, enum listing_range range, struct slice key);
 /* Appends the exclusive upper bound for a scan of the directory's rows in `range`. */
 void listing_range_end(struct buf *out, enum listing_range range, struct slice directory);
-/* Appends the key that `row` would have in LISTING_MAIN. Returns false for a LISTING_SORTED row. */
+/* Appends the key that the listing row `row` would have in the main range (LISTING_MAIN). Returns
+ * false for a LISTING_SORTED row. */
 bool listing_main_row(struct buf *out, struct slice row);
 /* Decodes any row of the directory listing index; returns false if it is malformed. A
  * LISTING_SORTED row gives only `name` (the S3 sort key), `kind`, `sloppy`, the file type and
@@ -60,10 +62,11 @@ struct listing_state listing_state_of(const struct listing *listing);
 /* Writes one listing row, and takes over the contents of `value`. NULL removes the row. */
 typedef void listing_write_fn(void *arg, struct slice row, struct buf *value);
 
-/* Calls `write` for each row that changes when the key's entry becomes `after`, or NULL. */
+/* Calls `write` for each listing index row that changes when the key's entry becomes `after`, which
+ * is NULL if the key has no record. */
 void listing_write_rows(struct slice key, const struct listing_state *before,
                         const struct listing *after, listing_write_fn *write, void *arg);
-/* Like listing_write_rows(), but only for the rows in LISTING_SORTED. */
+/* Like listing_write_rows(), but only for the rows of the index in name order (LISTING_SORTED). */
 void listing_write_sorted_rows(struct slice key, const struct listing_state *before,
                                const struct listing_state *after, listing_write_fn *write,
                                void *arg);

@@ -34,7 +34,8 @@ enum {
 
 /* The paths that one process has lost for one reason. */
 struct loss {
-    uint64_t id;      /* unique id, which makes a repeated delivery harmless */
+    /* Unique id, so that sending this loss to the cluster's record twice is harmless. */
+    uint64_t id;
     uint64_t number;  /* sequence number in the list; a changed loss gets a new one */
     uint64_t time_us; /* time at which the first lost path was found */
     uint64_t count;   /* number of lost paths, including unlisted ones; only grows */
@@ -52,7 +53,7 @@ struct loss_list {
 };
 
 const char *loss_cause_word(enum loss_cause cause);
-/* Returns true if the mount that reports this cause has lost the data itself. */
+/* Returns true if a loss with this cause is reported by the mount that has lost the data. */
 bool loss_is_of_mount(enum loss_cause cause);
 /* Returns the path after `path`, the first one if that is NULL, or NULL after the last one. */
 const char *loss_next_path(const struct loss *loss, const char *path);
@@ -75,7 +76,7 @@ void loss_list_encode(const struct loss_list *list, struct buf *out);
 bool loss_list_decode(struct slice bytes, struct loss_list *list);
 
 /* Describes a list that is not empty, for a health warning. `holder` is the process that has not
- * delivered it yet, or NULL for the cluster's record. */
+ * yet sent the list to the cluster, or NULL for the cluster's record. */
 void loss_list_warn(const struct loss_list *list, const char *holder, struct warning_line *ret);
 /* Like loss_list_warn(), but returns only the text. */
 void loss_list_describe(const struct loss_list *list, const char *holder, char ret[LOSS_TEXT_SIZE]);

@@ -28,13 +28,16 @@ struct old_version_rules {
     const struct retention *plan;
     uint64_t now_us; /* snapshot timestamp for the new version; 0 if the key keeps no history */
     bool monotonic;  /* true from protocol 5: timestamps are logical, and never decrease */
-    bool audited;    /* true from protocol 6, if snapshots include the key */
+    /* True if snapshots include the key, and replicas compare (audit) their copies before a
+     * snapshot is published, as they do from protocol 6. */
+    bool audited;
     bool carries; /* true from protocol 9: a live key's register may keep large old values inline */
     struct op_id file; /* FILEID if the key is a file record's; else zero */
     /* Old values that were stored as separate keys for this put. */
     const struct old_version_copy *copies;
     size_t copy_count;
-    bool unread; /* true if the replaced value is corrupt, so it becomes a gap in the history */
+    /* True if the replaced value is corrupt, so the history records it as lost (a gap). */
+    bool unread;
 };
 
 /* An old version that is stored as an immutable key, so that later puts need not carry it. */
@@ -55,22 +58,24 @@ bool old_versions_on_put(struct arena *arena, const struct old_version_rules *ru
                          const struct record *base, uint64_t asker_us, struct reg *reg,
                          struct old_version_copy *ret_copy);
 /* Sets the snapshot timestamps of a new sloppy put made over `base`. Its list of the puts that it
- * covers must be complete. */
+ * supersedes must be complete. */
 void old_versions_stamp_sloppy(const struct old_version_rules *rules, const struct record *base,
                                struct sloppy *sloppy);
 
-/* Gives a new stamp to a register that reached too few replicas before its stamp was sealed, and
- * was certainly never chosen. Rebuilds its history from `chosen`, which snapshots go on showing. */
+/* Gives a new snapshot timestamp to a Paxos register that reached too few replicas before its old
+ * timestamp was closed to writes, and was certainly never chosen. Rebuilds its history from
+ * `chosen`, which snapshots go on showing. */
 void old_versions_restamp(struct arena *arena, const struct old_version_rules *rules,
                           const struct record *chosen, struct reg *reg);
-/* Gives a new stamp to a register that reached too few replicas before its stamp was sealed, but
- * may have been chosen. Adds a gap to its history, so that reading the key in the affected
- * snapshots is an error. */
+/* Gives a new snapshot timestamp to a Paxos register that reached too few replicas before its old
+ * timestamp was closed to writes, but may have been chosen. Adds a gap (an unknown version) to its
+ * history, so that reading the key in the affected snapshots is an error. */
 void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,
                                    const struct record *older, struct reg *reg);
 
-/* Stamps a late put just after `audited_us`, and gives it the history that `audited_copy`, the
- * record of a replica that has audited up to that time, has until then. */
+/* Gives a put that turned up too late for a snapshot a timestamp just after `audited_us`. Its
+ * history until then comes from `audited_copy`, the record of a replica that has every chosen put
+ * up to that time. */
 void old_versions_restamp_after(struct arena *arena, const struct old_version_rules *rules,
                                 const struct record *audited_copy, uint64_t audited_us,
                                 struct reg *reg);
@@ -101,12 +106,14 @@ enum old_version_result old_version_at(struct arena *arena, const struct old_ver
 /* Finds the version that a snapshot taken now would show. */
 enum old_version_result old_version_newest(struct arena *arena, const struct record *record,
                                            const struct version **ret_version);
-/* Replaces the large old values of a register by gaps, except the one that the snapshot at `at_us`
- * shows. If that snapshot is older than the register, also removes the current value. `at_us` is 0
- * for a read of the current version. Returns false if the register has no large old value, and is
- * unchanged. A *reduced* register serves that one read, and must never be stored. */
+/* Replaces the large old values of a register by gaps (entries without a value), except the one
+ * that the snapshot at `at_us` shows. If that snapshot is older than the register, also removes the
+ * current value. `at_us` is 0 for a read of the current version. Returns false if the register has
+ * no large old value, and is unchanged. A *reduced* register serves that one read, and must never
+ * be stored. */
 bool old_versions_reduce(struct arena *arena, uint64_t at_us, struct reg *reg);
-/* Returns true for every register that old_versions_reduce() has changed with `at_us` 0. */
+/* Returns true if the register's history has a gap, an entry without its value. That holds for
+ * every register that old_versions_reduce() has changed with `at_us` 0. */
 bool old_versions_have_gap(const struct reg *reg);
 /* Returns the NAME in "OP/NAME", the chunk that holds the copy of an OLD_VERSION_COPIED version
  * with this op and value. */

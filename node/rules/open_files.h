@@ -34,7 +34,8 @@ static inline uint32_t content_version_distance(uint32_t from, uint32_t to)
     return (to + CONTENT_VERSION_MASK - from % CONTENT_VERSION_MASK) % CONTENT_VERSION_MASK;
 }
 
-/* Returns true if an open_item with this `version` keeps the garbage of its file. */
+/* Returns true if a file that is open at the content version `version` (open_item.version) may
+ * still need the chunks that the versions `replaced` left as garbage. */
 static inline bool open_item_keeps(uint32_t version, struct replaced_versions replaced)
 {
     if (replaced.count == 0 || version >= OPEN_EVERY_VERSION)

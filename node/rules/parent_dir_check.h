@@ -21,8 +21,9 @@ enum parent_verdict {
  * FILEID `expected`. If `expected` is NULL, any FILEID will do. */
 enum parent_verdict parent_judge(const struct toystore_result *read,
                                  const struct toystore_op *expected);
-/* Returns the put that replaces the version `sealed` at `key` by one without the seal, and changes
- * nothing else. It borrows from its arguments. */
+/* Returns the put that cancels a pending rmdir: it replaces the directory's version `sealed` at
+ * `key` by one without rmdir's flag (the seal), and changes nothing else. It borrows from its
+ * arguments. */
 struct toystore_request parent_unseal_request(struct slice key,
                                               const struct toystore_version *sealed);
 

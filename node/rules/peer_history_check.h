@@ -29,10 +29,12 @@ struct lineage_case {
     enum lineage_memory memory;
     enum lineage_acquaintance acquaintance;
     struct {
-        bool vouches;    /* true if the peer is a started storage node that no member disputes */
+        /* True if the peer is a started storage node whose cluster history no member disputes. */
+        bool vouches;
         bool lists_self; /* true if the peer's newest layout includes this member */
         unsigned size;   /* number of members in the peer's newest layout */
-        /* Members of its newest layout that the peer reaches, with itself but not this member. */
+        /* Number of members of the peer's newest layout that the peer reaches, counting the peer
+         * but not this member. */
         unsigned running;
     } peer;
     struct {

@@ -40,13 +40,14 @@ struct recovery_answers {
     uint32_t forked; /* recovering replicas that wait for a merge of diverged histories */
     /* The replica that served requests after its rollback, even if it has not answered. */
     uint32_t culprit;
-    bool gives_up_unsynced; /* true if an administrator lets absent replicas count as crashed */
+    /* True if an administrator lets absent replicas count as crashed, giving up unsynced writes. */
+    bool gives_up_unsynced;
 };
 
 struct recovery_plan {
     enum recovery_kind kind;
     uint32_t sources; /* mask of the replicas to copy from; never includes this replica */
-    unsigned met;     /* mask of the electorate's layouts in which the sources have every write */
+    unsigned met; /* mask of the partition's live layouts in which the sources have every write */
 };
 
 /* Returns true if the recovery merges diverged replicas, which must stop serving meanwhile. */

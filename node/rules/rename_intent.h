@@ -17,10 +17,11 @@ enum moving_state {
 /* The record at one of the two names of a rename. Its slices point into the decoded value. */
 struct rename_end {
     enum moving_state state;
-    struct op_id op;    /* version of this intent record */
-    struct op_id move;  /* id of the rename attempt */
-    struct op_id claim; /* with MOVING_DONE, the version of the valid claim at the new name */
-    struct slice other; /* key of the rename's other name */
+    struct op_id op;   /* version of this intent record */
+    struct op_id move; /* id of the rename attempt */
+    /* With MOVING_DONE, the version of the intent record that reserved the new name. */
+    struct op_id claim;
+    struct slice other;          /* key of the rename's other name */
     struct standing here, comes; /* the name's entry before and after the rename */
 };
 

@@ -15,9 +15,10 @@
 /* Returns the size in bytes of each shard of a value of `value_size` bytes, with `k` data
  * shards. */
 size_t shard_size(uint64_t value_size, unsigned k);
-/* Appends the shard of `value` at `point`. */
+/* Appends the shard of `value` for the Reed-Solomon evaluation point `point`. */
 void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point);
-/* Returns true if `shard` has the size that `head` implies, and its checksum fits. */
+/* Returns true if `shard` has the size that the chunk's metadata, `head`, implies, and its checksum
+ * fits. */
 bool shard_is_intact(const struct record *head, struct slice shard);
 
 /* The whole rows that contain a range of the value. Their part of a shard, passed through
@@ -27,9 +28,10 @@ struct shard_rows {
     uint64_t shard_offset, shard_size;
 };
 
-/* Returns the rows that contain `size` bytes from `offset` on, which lie within the value. */
+/* Returns the coding rows (k KiB of the value each) that contain `size` bytes from `offset` on,
+ * which lie within the value. */
 struct shard_rows shard_rows_of(const struct record *head, uint64_t offset, uint64_t size);
-/* Appends a shard with the given point and data. */
+/* Appends a shard with the given Reed-Solomon evaluation point and data. */
 void shard_wrap(struct buf *out, uint8_t point, struct slice data);
 
 /* Shards of one chunk, with different points. Zeroed, it is empty. */
@@ -39,12 +41,12 @@ struct shard_set {
     unsigned count;
 };
 
-/* Adds `shard`, unless it is corrupt, the set has one with its point, or the set has the k shards
- * that decoding needs. Returns true if the set has k shards afterwards. */
+/* Adds `shard`, unless it is corrupt, the set has one with its evaluation point, or the set has the
+ * k shards that decoding needs. Returns true if the set has k shards afterwards. */
 bool shard_set_add(struct shard_set *set, const struct record *head, struct slice shard,
                    struct blob *in);
-/* Decodes a chunk's value from a set of k shards. Returns NULL unless it has the head's
- * checksum. */
+/* Decodes a chunk's value from a set of k shards. Returns NULL unless the value has the checksum in
+ * the chunk's metadata, `head`. */
 struct blob *shard_set_decode(const struct shard_set *set, const struct record *head);
 /* Like shard_set_decode(), but verifies nothing. */
 struct blob *shard_set_combine(const struct shard_set *set, const struct record *head);

@@ -10,12 +10,14 @@
 #include "rules/tally.h"
 
 /* Returns true if a replica must refuse to accept `incoming` over its `own` record, because the new
- * version is stamped at or before the replica's fence `fence_us`, and its coordinator, which knew
- * only the earlier `known_fence_us`, has not checked that stamp. */
+ * version has a timestamp at or before `fence_us`, up to which the replica has closed snapshots to
+ * new puts, and its coordinator, which knew only the earlier `known_fence_us`, has not checked that
+ * timestamp. */
 bool late_put_is_fenced(const struct record *incoming, const struct record *own, uint64_t fence_us,
                         uint64_t known_fence_us);
 /* Returns true if `incoming`, sent by `from`, must go through a Paxos round instead of being copied
- * over `own`: it is newer, is stamped at or before `fence_us`, and is not known to be chosen. */
+ * over `own`: it is newer, has a timestamp at or before `fence_us`, up to which snapshots are
+ * closed to new puts, and is not known to be chosen. */
 bool late_put_needs_round(const struct electorate *electorate, node_id from,
                           const struct record *incoming, const struct record *own,
                           uint64_t fence_us);
@@ -25,19 +27,24 @@ bool late_put_needs_round(const struct electorate *electorate, node_id from,
 /* How far a replica has audited its copy of a partition for snapshots, as its Paxos promise
  * reports. */
 struct audit_progress {
-    uint64_t audited_us; /* snapshot time up to which the replica has audited the partition */
-    /* Snapshots up to this time may have been listed without the replica's audit. */
+    /* Snapshot time up to which the replica has audited the partition: compared it with a majority,
+     * and settled the puts that were in flight. */
+    uint64_t audited_us;
+    /* Snapshots up to this time may have been published without this replica's audit, its
+     * comparison of the partition with a majority. */
     uint64_t unaudited_us;
-    bool caught_up;  /* true if the replica has caught up in the era of the Paxos round */
+    /* True if the replica has caught up in the Paxos round's era (layout and epoch). */
+    bool caught_up;
     bool recovering; /* true if the replica has lost state, and so has promised nothing */
 };
 
-/* Returns true if a replica that has audited up to `audited_us` must not put `incoming` in place of
- * its `own` record, because that would change a snapshot. */
+/* Returns true if a replica that has settled its puts with a majority (audited) up to `audited_us`
+ * must not put `incoming` in place of its `own` record, because that would change a snapshot. */
 bool late_put_is_audited_out(const struct record *incoming, const struct record *own,
                              uint64_t audited_us);
-/* Returns true if an audit up to `at_us` can leave this replica's `own` record as it is, although
- * another replica has `theirs`. `chosen`: the own register is known to be chosen. */
+/* Returns true if the comparison of replicas (audit) for snapshots up to `at_us` can leave this
+ * replica's `own` record as it is, although another replica has `theirs`. `chosen`: the own
+ * register is known to be chosen. */
 bool late_put_agrees(const struct record *own, bool chosen, const struct record *theirs,
                      uint64_t at_us);
 
@@ -64,13 +71,14 @@ enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence
 
 /* ---- protocol version 5 ---- */
 
-/* Returns true if a Paxos round's merged record, tally->base, may keep its stamp: the stamp is
- * after `fence_us`, or the promises show that the record was chosen. A chosen record's stamp is
- * marked final, since accepting it again would destroy that evidence. After false, more promises
- * may still decide it. */
+/* Returns true if a Paxos round's merged record, tally->base, may keep its snapshot timestamp
+ * (stamp): the stamp is after `fence_us`, up to which snapshots are closed to new puts, or the
+ * promises show that the record was chosen. A chosen record's stamp is marked final, since
+ * accepting it again would destroy that evidence. After false, more promises may still decide
+ * it. */
 bool late_put_check(struct tally *tally, uint64_t fence_us);
-/* Gives tally->base, which late_put_check() has rejected, a new stamp and the history that
- * snapshots have shown so far. */
+/* Gives a Paxos round's merged record, tally->base, which late_put_check() has found too late for
+ * its snapshot, a new timestamp and the history that snapshots have shown so far. */
 void late_put_resolve(struct tally *tally, const struct old_version_rules *rules);
 
 #endif

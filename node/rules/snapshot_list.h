@@ -18,9 +18,10 @@ uint64_t history_list_free_label(const struct history_settings *settings, uint64
 /* Inserts `snapshot` into settings->snapshots, which must have room, in ascending order of at_us.
  * Raises its label (time_us) until that is unique. Returns the inserted element. */
 struct snapshot *history_list_insert(struct history_settings *settings, struct snapshot snapshot);
-/* Removes the snapshots that are neither automatic, named nor held. */
+/* Removes the snapshots that are neither automatic, named nor pinned by a hold. */
 void history_list_prune(struct history_settings *settings);
-/* Removes the holds of `holder` on the snapshot `at_us`, or all holds on it if `holder` is NULL. */
+/* Removes the holds (pins against expiry) of `holder` on the snapshot `at_us`, or all holds on it
+ * if `holder` is NULL. */
 void history_list_remove_holds(struct history_settings *settings, const struct session *holder,
                                uint64_t at_us);
 /* Like history_hold(), for a hold that no process renews. */

@@ -58,7 +58,8 @@ struct retention {
     /* Every full second after this time may become a snapshot; 0 if none may. */
     uint64_t horizon_us;
     uint64_t times[RETENTION_TIMES_MAX]; /* logical times of the snapshots, ascending */
-    /* True if the snapshot at that index of `times` omits transient files. */
+    /* True if the snapshot at that index of `times` omits the files that are excluded from
+     * automatic snapshots. */
     bool incomplete[RETENTION_TIMES_MAX];
     size_t time_count;
     const struct forgotten *forgotten; /* items removed by `history --forget`; borrowed */
@@ -73,15 +74,16 @@ struct snapshot_span {
 
 /* Adds a snapshot time, unless the plan has it already. The plan must have room. */
 void retention_insert(struct retention *plan, uint64_t at_us, bool complete);
-/* Like retention_insert(), for a complete snapshot. */
+/* Like retention_insert(), for a snapshot that also has the files that automatic ones omit. */
 void retention_add(struct retention *plan, uint64_t at_us);
-/* Returns true if the plan keeps nothing, so that puts need no stamp. */
+/* Returns true if the plan keeps no old versions, so that puts need no snapshot timestamp. */
 bool retention_is_off(const struct retention *plan);
 /* Returns true if a snapshot may show a version that was current in [from_us, to_us).
  * `ret_span` may be NULL. */
 bool retention_needs(const struct retention *plan, uint64_t from_us, uint64_t to_us,
                      struct snapshot_span *ret_span);
-/* Like retention_needs(), but with SHOWN_BY_COMPLETE counts only complete snapshots. */
+/* Like retention_needs(), but with SHOWN_BY_COMPLETE counts only the snapshots that also have the
+ * files that automatic ones omit. */
 bool retention_needs_for(const struct retention *plan, enum shown_by shown_by, uint64_t from_us,
                          uint64_t to_us, struct snapshot_span *ret_span);
 /* Returns true if `history --forget` has removed from the snapshots the version `op` of the file

@@ -56,7 +56,7 @@ struct snapshot_name {
 };
 
 struct snapshot_hold {
-    struct session holder; /* session of the member process that renews the hold */
+    struct session holder; /* session of the member process that renews this pin on a snapshot */
     uint64_t at_us;
     uint32_t minutes_left;
 };
@@ -68,10 +68,11 @@ struct history_settings {
     uint64_t generation;
     /* Length of a snapshot "minute", which tests shorten; 0 if history is off. */
     uint64_t minute_us;
-    uint64_t from_us;      /* no automatic snapshot is added before this logical time */
-    uint64_t closed_us;    /* no snapshot is added at or before this logical time */
-    uint64_t offset_us;    /* logical snapshot clock minus wall clock, in whole minutes */
-    uint64_t last_time_us; /* wall-clock label of the last minute that was sealed */
+    uint64_t from_us;   /* no automatic snapshot is added before this logical time */
+    uint64_t closed_us; /* no snapshot is added at or before this logical time */
+    uint64_t offset_us; /* logical snapshot clock minus wall clock, in whole minutes */
+    /* Wall-clock label of the last full minute that was finalized (sealed) for snapshots. */
+    uint64_t last_time_us;
     struct schedule schedule;
     uint64_t limit_bytes;   /* most space that automatic snapshots may use; 0 for no limit */
     uint64_t forget_serial; /* counter that each `history --forget` increments */
@@ -98,8 +99,8 @@ void history_settings_init(struct history_settings *ret);
 bool history_settings_decode(struct slice value, struct history_settings *ret);
 void history_settings_encode(const struct history_settings *settings, struct buf *out);
 
-/* The next three functions find a snapshot by its logical time, a sealed snapshot by its wall-clock
- * label, and a snapshot name by its text. Each returns NULL if there is none. */
+/* Returns the snapshot at the logical time `at_us`, or NULL. The next two functions likewise find a
+ * final (sealed) snapshot by its wall-clock label, and a snapshot name by its text. */
 const struct snapshot *history_find_at(const struct history_settings *settings, uint64_t at_us);
 const struct snapshot *history_find_time(const struct history_settings *settings, uint64_t time_us);
 const struct snapshot_name *history_find_name(const struct history_settings *settings,

@@ -23,13 +23,13 @@ enum history_refusal {
     HISTORY_NO_SUCH_SNAPSHOT
 };
 
-/* Returns the message for a refusal: the cause and the remedy, as a phrase that follows the name of
- * the object. */
+/* Returns the message for a refused edit of the snapshot settings: the cause and the remedy, as a
+ * phrase that follows the name of the object. */
 const char *history_refusal_text(enum history_refusal refusal);
 
-/* Prepares the settings for a change, and must precede every other one. Derives the snapshot list
- * of older settings as of the wall-clock time `now_us`. Under protocol version 5 (`sealed`) it also
- * raises the generation above its own value and `heard_generation`. */
+/* Prepares the snapshot settings for a change; call it before any other edit. Derives the snapshot
+ * list of settings in the older format as of the wall-clock time `now_us`. Under protocol version 5
+ * (`sealed`) it also raises the generation above its own value and `heard_generation`. */
 void history_begin_edit(struct history_settings *settings, bool sealed, uint64_t now_us,
                         uint64_t heard_generation);
 
@@ -51,24 +51,26 @@ struct history_clocks {
     uint64_t wall_us;    /* the cluster's wall clock */
     uint64_t aged_us;    /* wall clock used for expiry, which follows a forward jump only slowly */
     uint64_t highest_us; /* highest version timestamp of any storage node */
-    /* The full minute for which enough replicas refuse earlier writes; 0 if none. */
+    /* Full minute that may become a snapshot, because enough replicas now refuse writes with
+     * timestamps up to it; 0 if none. */
     uint64_t sealed_us;
 };
 
-/* Returns true if stamps or closed minutes are so far ahead of the logical clock that the offset
- * must grow, as happens after a wall clock was wrong. */
+/* Returns true if version timestamps (`highest_us`) or settings->closed_us are so far ahead of the
+ * logical snapshot clock that its offset from the wall clock must grow, as happens after a wall
+ * clock was wrong. */
 bool history_is_behind(const struct history_settings *settings, uint64_t wall_us,
                        uint64_t highest_us);
 /* Advances the settings to the current time: adds the automatic snapshots for the minutes up to
- * clocks->sealed_us, skips earlier minutes that could not be sealed, and expires snapshots and
- * holds. Returns false if there was nothing to do. */
+ * clocks->sealed_us, skips earlier minutes that could not be closed to writes (sealed), and expires
+ * snapshots and holds. Returns false if there was nothing to do. */
 bool history_advance(struct history_settings *settings, const struct history_clocks *clocks);
 
-/* Returns the time of the last SNAPSHOT_AWAITED snapshot at a full second up to the logical time
- * `until_us`, or 0. */
+/* Returns the time of the last scheduled (SNAPSHOT_AWAITED) snapshot at a full second up to the
+ * logical time `until_us`, or 0. */
 uint64_t history_awaited_second(const struct history_settings *settings, uint64_t until_us);
-/* Seals, and so lists, the SNAPSHOT_AWAITED snapshots at full seconds up to `sealed_us`. Returns
- * false if there are none. */
+/* Makes final and visible (seals) the scheduled snapshots (SNAPSHOT_AWAITED) at full seconds up to
+ * `sealed_us`. Returns false if there are none. */
 bool history_list_seconds(struct history_settings *settings, uint64_t sealed_us, uint64_t wall_us);
 
 /* ---- named snapshots and holds ---- */
@@ -84,12 +86,13 @@ struct snapshot_owner {
     "a snapshot name has 1 to 64 bytes of UTF-8, no slash or control character, and does not "     \
     "begin with a digit or a dot"
 bool history_name_is_valid(struct slice name);
-/* Returns an awaited snapshot for the first full minute after the logical time `after_us` that
- * every node keeps versions for. It does not add the snapshot. */
+/* Returns a scheduled (SNAPSHOT_AWAITED) snapshot for the first full minute after the logical time
+ * `after_us` that every node keeps versions for. It does not add the snapshot. */
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us);
-/* Returns a snapshot for a full second that is at least `lead_us` beyond the horizon of a read at
- * the logical time `now_us`, or else an awaited second after `now_us` that is not much later. A
- * name and a hold never share one, because releasing the name would end the hold. It does not add
+/* Returns a future snapshot at a full second, which even nodes with older settings keep versions
+ * for: at least RETENTION_HORIZON_US plus `lead_us` after the logical time `now_us`. Shares an
+ * already scheduled second after `now_us` instead, if that is not much later. A name and a hold (a
+ * temporary pin) never share one, because releasing the name would end the hold. It does not add
  * the snapshot. */
 struct snapshot history_next_second(const struct history_settings *settings,
                                     const struct snapshot_owner *owner, uint64_t now_us,
@@ -126,12 +129,14 @@ enum history_refusal history_hold(struct history_settings *settings, const struc
                                   uint64_t at_us);
 void history_unhold(struct history_settings *settings, const struct session *holder,
                     uint64_t at_us);
-/* Returns the number of minutes that a hold on a snapshot lasts without renewal. */
+/* Returns the number of minutes that a hold, which keeps a snapshot from expiring, lasts without
+ * renewal. */
 uint32_t history_hold_minutes(const struct history_settings *settings);
 
-/* An *undo* is a hold that no process renews, and that lasts for a day. Its holder is derived from
- * the path of the tree that was removed after the snapshot. Undos leave room for other snapshots,
- * and are otherwise refused with HISTORY_TOO_MANY_VERSIONS. */
+/* Returns true if one more snapshot may be pinned for undoing a tree removal. Such an *undo* is a
+ * hold that no process renews, and that lasts for a day. Its holder is derived from the path of the
+ * tree that was removed after the snapshot. Undos must leave room for other snapshots, and are
+ * otherwise refused with HISTORY_TOO_MANY_VERSIONS. */
 bool history_has_room_for_undo(const struct history_settings *settings);
 enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
                                            struct slice path);

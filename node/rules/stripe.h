@@ -16,15 +16,16 @@ bool stripe_fits(const struct layout_member *members, size_t count, uint32_t cop
 /* Returns true if the members are in more than one zone. */
 bool stripe_has_zones(const struct layout_member *members, size_t count);
 
-/* Like stripe_fits(), for the members of a layout that has a stripe. */
+/* Like stripe_fits(), for the members of a layout that uses erasure coding. */
 bool stripe_fits_layout(const struct layout *layout, char *error, size_t error_size);
 
-/* Returns true if the replicas of a coded partition are a whole stripe that fits. */
+/* Returns true if the replicas of one erasure-coded partition can hold its shards, by
+ * stripe_fits(). */
 bool stripe_fits_partition(const struct layout *layout, uint32_t partition);
 
-/* Gives `next`, the successor of `previous`, the stripe `k`. Members keep their points. A newcomer
- * gets the free point that has been unused the longest, because a former member may still have
- * shards. `next` has at most POINTS_MAX members. */
+/* Sets the layout `next`, the successor of `previous`, to `k` data shards. Members keep their
+ * Reed-Solomon evaluation points. A newcomer gets the free point that has been unused the longest,
+ * because a former member may still have shards. `next` has at most POINTS_MAX members. */
 void stripe_assign(struct layout *next, const struct layout *previous, uint32_t k);
 
 #endif

@@ -19,8 +19,8 @@
  * belong to requests (rules/put_flags.h, rules/delegation.h). */
 #define FLAG_UNSYNCED (1U << 31)
 
-/* Returns true if `later` is the version `earlier` after a node has emptied it as torn. Unlike a
- * truncation, that keeps the content version. */
+/* Returns true if `later` is the version `earlier` after a node has emptied the file because a
+ * power cut tore its unsynced contents. Unlike a truncation, that keeps the content version. */
 static inline bool torn_is_emptied(const struct toystore_attributes *earlier,
                                    const struct toystore_attributes *later)
 {
@@ -28,7 +28,7 @@ static inline bool torn_is_emptied(const struct toystore_attributes *earlier,
            content_version_of(earlier) == content_version_of(later);
 }
 
-/* Returns the id under which KEY_TORN_FILES lists a file. */
+/* Returns a file's id in KEY_TORN_FILES, the list of new files that a power cut has torn. */
 static inline uint64_t torn_id(const struct op_id *file)
 {
     char text[PART_KEY_SIZE_MAX];

@@ -29,10 +29,11 @@ struct trash_snapshot_status {
 
 struct trash_snapshot_status history_trash_status(const struct history_settings *settings,
                                                   uint64_t id);
-/* Returns the trash id of the removed tree if `hold` is the marker on its undo snapshot; else 0. */
+/* Returns the trash id of the removed tree if `hold` is its marker: the pin on the snapshot from
+ * before the removal that tracks the snapshot after it. Otherwise returns 0. */
 uint64_t history_trash_marked_id(const struct snapshot_hold *hold);
-/* Returns true if a trash snapshot is held that may still be released, because its tree has not
- * been compared with the undo snapshot yet. */
+/* Returns true if a snapshot taken after a tree's move to the trash may still be released, because
+ * the tree has not yet been compared with the snapshot from before the move. */
 bool history_trash_may_release(const struct history_settings *settings);
 
 /* Puts the marker on the undo snapshot `at_us`, which makes the state DUE. */
@@ -41,11 +42,12 @@ enum history_refusal history_trash_mark(struct history_settings *settings, uint6
 /* Makes `at_us` the trash snapshot. Refuses with HISTORY_CLOSED unless the state is DUE. */
 enum history_refusal history_trash_hold(struct history_settings *settings, uint64_t id,
                                         uint64_t at_us);
-/* Ends the state DUE, UNSEALED or UNCOMPARED of a trash snapshot with `state`: KEPT, MISSED or
- * NONE. Returns false if it is in another state. */
+/* Records the outcome `state` (KEPT, MISSED or NONE) of the snapshot that follows the move of the
+ * tree `id` to the trash. Returns false unless that was DUE, UNSEALED or UNCOMPARED. */
 bool history_trash_settle(struct history_settings *settings, uint64_t id,
                           enum trash_snapshot_state state);
-/* Releases the trash snapshots that belong to the undo snapshot `at_us`, and their markers. */
+/* For the trees removed after the undo snapshot `at_us`, releases the snapshots taken after their
+ * move to the trash, and the holds (markers) that track those. */
 void history_trash_release(struct history_settings *settings, uint64_t at_us);
 
 #endif

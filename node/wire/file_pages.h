@@ -48,13 +48,14 @@ struct chunk_usage {
 
 /* Totals of the leaves below a page. All zero if unknown, as in a record that is not indexed. */
 struct page_summary {
-    /* Usage tree: id of the first chunk; extent tree: first file offset, in `sequence`. */
+    /* Lowest key below the page: the first chunk's id in the chunk usage tree, or the first file
+     * offset, in `sequence`, in the extent tree. */
     struct op_id first;
     uint64_t end;   /* file offset at which the last extent ends; 0 in the usage tree */
     uint64_t bytes; /* total size of the extents or, in the usage tree, of the chunks */
     uint64_t count; /* number of extents or, in the usage tree, of chunks */
-    /* Extent tree: the fragmentation of the worst leaf, in adjoining extents per MiB of data. Usage
-     * tree: the unreferenced bytes of the sparse chunks. */
+    /* Extent tree: the fragmentation of the worst leaf, in adjoining extents per MiB of data. Chunk
+     * usage tree: the unreferenced bytes of the chunks that are less than half in use. */
     uint64_t score;
 };
 
@@ -69,7 +70,7 @@ struct file_page {
 
 struct op_id file_op_at(const uint8_t *bytes);
 
-/* A chunk is *sparse* if less than half of it is in use. */
+/* Returns true if a chunk is *sparse*: less than half of its `size` bytes are in use (`live`). */
 static inline bool chunk_is_sparse(uint64_t size, uint64_t live)
 {
     return live < size - size / 2;
@@ -80,7 +81,8 @@ static inline bool chunk_is_sparse(uint64_t size, uint64_t live)
 /* Decodes and removes the first of `extents`. One without a chunk must lie within the record's
  * `patch_size` inline bytes. Returns 0 or -EBADMSG. */
 int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret);
-/* These decode row `index` of a page of a file's extent or usage tree, without any checks. */
+/* Decodes extent `index` of a leaf page of a file's extent tree, without any checks. The next two
+ * functions do the same for a chunk usage leaf and an index page. */
 struct file_extent file_extent_row(struct slice rows, size_t index);
 struct chunk_usage file_usage_row(struct slice rows, size_t index);
 struct file_page file_index_row(struct slice rows, size_t index);
@@ -106,11 +108,13 @@ static inline bool file_extent_continues(const struct file_extent *extent,
            extent->checksum == next->checksum;
 }
 
-/* These append one encoded row of a file's extent tree or chunk usage tree to `out`. */
+/* Appends one encoded extent to `out`. The next two functions append a row of a chunk usage leaf
+ * and of an index page. */
 void file_extent_put(struct buf *out, const struct file_extent *extent);
 void file_usage_put(struct buf *out, const struct chunk_usage *usage);
 void file_index_put(struct buf *out, const struct file_page *page);
-/* Appends the short reference to `page`, FILE_PAGE_SIZE bytes, for a record that is not indexed. */
+/* Appends the short reference to `page`, FILE_PAGE_SIZE bytes, for a file record with a flat list
+ * of pages instead of trees. */
 void file_page_put(struct buf *out, const struct file_page *page);
 
 /* ---- pages ---- */

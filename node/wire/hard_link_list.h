@@ -31,11 +31,15 @@ enum { FILE_BUCKET_COUNT_SIZE = 4, FILE_BUCKET_CHANGED = 1 << 30 };
 
 struct file_name {
     struct slice key;
-    uint32_t links; /* for an overflow bucket, the number of its confirmed names; otherwise 1 */
-    bool changed;   /* true if this overflow bucket changed since its names were counted */
+    /* For an overflow list of hard links (bucket), the number of its confirmed names; otherwise
+     * 1. */
+    uint32_t links;
+    /* True if this overflow list of hard links changed since its names were counted. */
+    bool changed;
     bool sure; /* true if the name certainly refers to the file: no link or unlink is in progress */
     enum file_name_found found;
-    struct toystore_op shown; /* version of the entry that the read found; zero if none */
+    /* Version of the directory entry found when this name was read; zero if none. */
+    struct toystore_op shown;
 };
 
 struct file_names {
@@ -43,7 +47,9 @@ struct file_names {
     size_t count;
     /* Number of names dropped from the record; they follow the first `count` items. */
     size_t forgotten;
-    bool told; /* true if removing the only name also updates this list, as in an overflow bucket */
+    /* True if even unlinking the only name updates this list, as in an overflow list of hard links;
+     * a file record is left unchanged then. */
+    bool told;
 };
 
 bool file_name_is_bucket(struct slice key);
@@ -57,30 +63,35 @@ struct file_name *file_names_find(const struct file_names *names, struct slice k
  * twice per list. Returns -EMLINK if there are too many names. */
 int file_names_add(struct file_names *names, struct slice key);
 
-/* Returns the next name to read, or NULL if there is none now. All names in doubt come first, and
- * may be read concurrently. The others are read one at a time, until one refers to the file. The
- * check is complete when this returns NULL and no read is pending. */
+/* Returns the next hard link whose entry must be read to check that it still refers to the file, or
+ * NULL if there is none now. All names in doubt come first, and may be read concurrently. The
+ * others are read one at a time, until one refers to the file. The check is complete when this
+ * returns NULL and no read is pending. */
 struct file_name *file_names_next(const struct file_names *names);
 /* Returns a name whose read is pending, or NULL if there is none. */
 struct file_name *file_names_pending(const struct file_names *names);
-/* Sets name->found and name->shown from the result of reading the name. */
+/* Records in name->found and name->shown whether the directory entry that was read, `result`, still
+ * refers to `file`, and its version. */
 void file_name_set_result(struct file_name *name, const struct toystore_result *result,
                           const struct toystore_op *file);
 /* Returns the number of names that may refer to the file, including those that could not be
  * read. */
 size_t file_names_count(const struct file_names *names);
-/* Like file_names_count(), including the names in buckets. Use it for st_nlink, never to decide
- * whether to delete. */
+/* Like file_names_count(), including the names in overflow lists (buckets). Use it for st_nlink,
+ * never to decide whether to delete. */
 size_t file_names_links(const struct file_names *names);
-/* Updates the list after the reads, and returns whether the record must be put. Drops `gone` if it
- * does not refer to the file. `quiet` means that no link or unlink of a listed name can be in
- * progress: then all names that do not refer to the file are dropped, and those that do become
- * sure. If no name refers to the file, all are dropped. */
+/* Updates a file's list of hard links after their entries were read, and returns whether the file
+ * record must be put. Drops `gone` if it does not refer to the file. `quiet` means that no link or
+ * unlink of a listed name can be in progress: then all names that do not refer to the file are
+ * dropped, and those that do are marked as needing no check. If no name refers to the file, all are
+ * dropped. */
 bool file_names_reconcile(struct file_names *names, struct slice gone, bool quiet);
 
-/* Returns the record's flags for `count` names, of which `sure_count` are sure. */
+/* Returns a file record's flags for `count` hard links, of which `sure_count` certainly refer to
+ * the file. */
 unsigned file_names_flags(size_t count, size_t sure_count);
-/* Encodes `record` with its names replaced by `names`, the sure ones first. */
+/* Encodes `record` with its names replaced by `names`, first those that certainly refer to the
+ * file. */
 void file_names_encode(struct buf *out, struct slice record, const struct file_names *names);
 /* Encodes the record of an empty file that has the one name `key`. */
 void file_names_encode_empty(struct buf *out, struct slice key);

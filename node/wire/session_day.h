@@ -22,7 +22,8 @@ struct day_range {
     int first, last;
 };
 
-/* Returns the number of the day, counted from 1970, as far as a session can hold it. */
+/* Returns the number of the day, counted from 1970, clamped to the range that a session id can
+ * store. */
 static inline int session_day_at(int64_t wall_us)
 {
     int64_t day = wall_us / (INT64_C(86400) * 1000000);
@@ -34,8 +35,8 @@ static inline bool session_is_range(const struct session *session)
     return load_be(session->bytes, SESSION_TAG_AT) == SESSION_RANGE_TAG;
 }
 
-/* Returns the day on which a session began, or SESSION_UNDATED for a range and for the random
- * session of an older release. */
+/* Returns the day on which a session began, or SESSION_UNDATED for an id that encodes a range of
+ * days, and for the random session id of an older release. */
 static inline int session_day(const struct session *session)
 {
     if (session_is_range(session) || load_be(session->bytes + SESSION_TAG_AT, 2) != SESSION_TAG)
@@ -43,7 +44,8 @@ static inline int session_day(const struct session *session)
     return (int)load_be(session->bytes + SESSION_DAY_AT, 2);
 }
 
-/* Dates a new, random session. It becomes an undated one if the day is out of range. */
+/* Stores the start day in a new, random session id. The id becomes an undated one if the day is out
+ * of range. */
 static inline void session_set_day(struct session *session, int day)
 {
     bool is_valid = day >= 0 && day <= SESSION_DAY_MAX;
@@ -60,7 +62,8 @@ static inline struct session session_of_range(struct day_range range)
     return session;
 }
 
-/* Returns the days of a range, or the one day of a session, which may be SESSION_UNDATED. */
+/* Returns the days that a session id stands for: the range that it encodes, or else the session's
+ * start day, which may be SESSION_UNDATED. */
 static inline struct day_range session_days(const struct session *session)
 {
     if (!session_is_range(session))
@@ -69,7 +72,8 @@ static inline struct day_range session_days(const struct session *session)
                               (int)load_be(session->bytes + SESSION_DAY_AT, 2)};
 }
 
-/* Returns true if `range` is a range that contains `inner`: a dated session or a smaller range. */
+/* Returns true if the session id `range` encodes a range of days that contains `inner`: a session
+ * that began on one of them, or a smaller range. */
 static inline bool session_range_covers(const struct session *range, const struct session *inner)
 {
     struct day_range outer = session_days(range), days = session_days(inner);

@@ -53,7 +53,8 @@ struct clone {
     struct vfs_file *source, *file;
     struct vfs_attributes attributes;
     uint64_t copied;
-    struct toystore_op of_version; /* version that the source must have, unless `of_stamp` is set */
+    /* File version that the cloned file must have, unless `of_stamp` is set. */
+    struct toystore_op of_version;
     /* If nonzero, identity of the S3 version that the source must be a copy of. */
     struct toystore_op of_stamp;
     key_step_fn *done;
@@ -63,7 +64,7 @@ struct versioning {
     struct key_state key;
     uint8_t state;
     struct fs *fs;
-    struct slice name; /* object key, for traces and version stamps */
+    struct slice name; /* object key, for traces and for the xattr that names a file's version */
     struct versions_change change;
     struct object_version *ret;
     struct plan_input input;
@@ -71,18 +72,21 @@ struct versioning {
     uint64_t until_ns;
     unsigned races;
 
-    struct toystore_op intent; /* id of the last intent that this call wrote to the version list */
+    /* Id of the last pending change (intent) that this call wrote to the version list. */
+    struct toystore_op intent;
     enum { INTENT_UNDONE, INTENT_SWAPPED } progress;
     bool has_swapped; /* true once the final step has replaced or removed the object's file */
-    /* Identity of the version as which this call stored a file written by a mount. */
+    /* Identity of the S3 version that this call created from a file written by a mount. */
     struct toystore_op adopted;
     /* FILEID of the file that was stored as the version `adopted`. */
     struct toystore_op adopted_file;
     struct list_entry stored; /* list entry of the last data file that this call installed */
     /* Identity of a version whose data file the CLONE state did not find. */
     struct toystore_op missing;
-    bool has_happened; /* true if RESOLVE is to commit the list's intent, false to roll it back */
-    struct toystore_op awaited; /* id of another writer's intent that this call is waiting for */
+    /* True if RESOLVE is to commit the version list's pending change, false to roll it back. */
+    bool has_happened;
+    /* Id of another writer's pending list change (intent) that is awaited. */
+    struct toystore_op awaited;
     uint64_t awaited_ns;
 
     int doubt; /* error of a write that may have taken effect, to be checked by a reread; or 0 */
@@ -92,9 +96,10 @@ struct versioning {
     size_t fillings; /* number of data file installations in flight in the FILL state */
     /* How the SHARE state installs the clone that replaces a data file. */
     struct vfs_placement shared;
-    /* Reference to the data file whose lock label is being changed, or NULL. */
+    /* Reference to the data file whose object lock xattr (label) is being changed, or NULL. */
     struct vfs_node *labelled;
-    struct slice old_labels; /* extended attributes of `labelled` before its new label was added */
+    /* Xattrs of the data file `labelled` before its new object lock was added. */
+    struct slice old_labels;
     struct vfs_file *list_file; /* new version list file that is being written, or NULL */
     size_t at; /* bytes of `list_file` written so far; in SWEEP, index of the next list entry */
     key_step_fn *written;
@@ -131,7 +136,8 @@ struct vfs_placement versioning_placement(struct versioning *op, struct vfs_attr
 void versioning_fill(struct versioning *op);
 /* Gives each imported S3 version its size and an unused identity, for version_plan_make(). */
 void imports_prepare_plan(struct versioning *op);
-/* Marks as ENTRY_TRASH the imported versions whose data file could not be installed. */
+/* Marks as deleted (ENTRY_TRASH) the imported S3 versions whose data file could not be
+ * installed. */
 void imports_trash_failed(struct versioning *op);
 /* Returns true if an imported version may have a data file, but another writer has removed its
  * entry from the version list. */

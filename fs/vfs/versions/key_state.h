@@ -43,7 +43,9 @@ struct key_state {
     key_step_fn *read;
     key_step_fn *found;     /* callback of key_state_find_data() */
     key_step_fn *estimated; /* callback of key_state_estimate_times() */
-    key_step_fn *stamped;   /* callback of key_state_stamp(), _promote() or _twin() */
+    /* Callback for when the object's file has been marked as a version's copy, by
+     * key_state_stamp(), _promote() or _twin(). */
+    key_step_fn *stamped;
     uint64_t twin;
 };
 
@@ -53,8 +55,8 @@ void key_state_release(struct vfs_call *call);
 /* Reads an S3 object's version list and the file at its path into `state`, as a consistent pair. */
 void key_state_read(struct key_state *state, key_step_fn *done);
 void key_state_read_list(struct key_state *state, key_step_fn *done);
-/* Reads an S3 object's version list, and the file at its path only if the outcome of a pending
- * change depends on it. */
+/* Reads an S3 object's version list, and the file at its path only if that file decides whether an
+ * unfinished change of the list took effect. */
 void key_state_read_stored(struct key_state *state, key_step_fn *done);
 /* Reads an S3 object's version list and then its file, once each. The two may be inconsistent, and
  * the file's times are not estimated. */
@@ -82,15 +84,15 @@ void key_state_estimate_times(struct key_state *state, key_step_fn *done);
 struct version_stamp version_stamp_find(const struct vfs_node *bucket, const char *key,
                                         struct slice xattrs);
 /* Marks the file at an S3 object's path as a copy of `version`, in an extended attribute. Succeeds
- * without a change if it was written since it was read. -ECANCELED: it was removed. */
+ * without a change if the file was written since it was read. -ECANCELED: the file was removed. */
 void key_state_stamp(struct key_state *state, const struct object_version *version,
                      key_step_fn *done);
 /* Returns true if the S3 object's file is stored inline in its directory entry, and is not open on
  * this vfs, so that key_state_promote() applies. */
 bool key_state_may_promote(const struct key_state *state);
-/* Moves an inline file into a file record, and sets the marks of key_state_stamp() and
- * key_state_twin() with the same two puts. VFS_AGAIN: another client has changed the file, which
- * may lack either mark. */
+/* Moves an S3 object's inline file into a file record. The same two puts mark it as a copy of
+ * `version` (key_state_stamp()) that quotas count only once (key_state_twin()). VFS_AGAIN: another
+ * client has changed the file, which may lack either mark. */
 void key_state_promote(struct key_state *state, const struct object_version *version,
                        key_step_fn *done);
 /* Makes quotas count an S3 object's current file and its stored version `identity` only once, by

@@ -33,8 +33,9 @@ struct list_entry {
 struct intent {
     enum intent_kind kind;
     struct toystore_op id;
-    struct toystore_op shown; /* identity of the version that the object's file is to hold */
-    /* Writer's wall time at the start; other writers wait less for an old intent. */
+    /* Identity of the S3 version that the object's file holds once the change commits. */
+    struct toystore_op shown;
+    /* Wall time at which this pending change began; other writers wait less for an old one. */
     int64_t began_ns;
 };
 
@@ -70,13 +71,13 @@ struct visible_file {
     struct toystore_op version; /* the file's vfs_result.version; zero for a directory or no file */
     uint64_t size;
     bool has_other_names;
-    /* Estimates from timestamp_estimate.c, set only if the version list does not explain the path's
-     * state. */
+    /* The two times below are estimates (timestamp_estimate.c), set only if the version list does
+     * not record the write or removal of the file. */
     int64_t placed_ns; /* latest time at which the file can have been written or removed */
     int64_t added_ns;  /* creation time that S3 listings show for this version */
-    /* S3 version ID in the file's stamp xattr; zero without one for this key. */
+    /* S3 version ID in the file's XATTR_VERSION; zero if it has none for this object key. */
     struct version_id id;
-    /* Version identity in the file's stamp xattr; zero without one for this key. */
+    /* Internal id of the version in the file's XATTR_VERSION; zero if it has none for this key. */
     struct toystore_op identity;
 };
 
@@ -99,7 +100,8 @@ struct version_id version_id_of_op(const struct toystore_op *op);
 
 /* ---- history.c ---- */
 
-/* Returns `time_ns`, raised if necessary to follow the previous version, `below`. */
+/* Returns a new S3 version's creation time: `time_ns`, raised if necessary to the millisecond after
+ * that of the previous version, `below`, unless that is 30 minutes or more ahead. */
 int64_t version_time_after(const struct object_version *below, int64_t time_ns);
 bool intent_has_happened(const struct intent *intent, const struct visible_file *file);
 /* Commits the pending change of an S3 object's version list if `has_happened`, or rolls it back. */
@@ -138,19 +140,21 @@ enum plan_work {
 
 struct plan_input {
     const struct versions_change *change;
-    /* Identity that the previous plan gave to this change's new version. */
+    /* Internal id that an earlier planning step gave to the S3 version that this change adds. */
     struct toystore_op identity;
     struct toystore_op fresh; /* unused identity for a new version list entry */
-    uint64_t size;            /* size in bytes of the caller's file */
-    bool has_file;            /* true if the caller's file is still open and can be installed */
-    /* True if an earlier call has installed the caller's file at the object's path. */
+    uint64_t size;            /* size in bytes of the new version's contents */
+    bool has_file;            /* true if the file with the new version's contents is still open */
+    /* True if the file with the new version's contents is already at the object's path. */
     bool is_installed;
-    /* True if this change has stored the object's file as a version, even if written since. */
+    /* True if this change has already saved the existing file at the object's path as a version,
+     * even if that file was written since. */
     bool is_adopted;
-    /* True if a restore failed: the path is a directory, or leads through a file. */
+    /* True if an older version could not be restored to the object's path, which is a directory or
+     * leads through a file. */
     bool is_path_blocked;
     /* Identity of a version that this change restored to the object's path, although another writer
-     * resolved its intent; or zero. */
+     * has meanwhile committed or rolled back that step in the version list; or zero. */
     struct toystore_op stray;
 };
 

@@ -36,7 +36,8 @@ struct version_id {
 };
 
 bool version_id_is_null(const struct version_id *id);
-/* Returns the ID of the implied delete marker of an object whose file is missing. */
+/* Returns the ID of the delete marker that S3 shows, although none is stored, for an object whose
+ * file is missing. */
 struct version_id version_id_implied(void);
 bool version_id_is_implied(const struct version_id *id);
 bool version_id_equal(const struct version_id *a, const struct version_id *b);
@@ -93,8 +94,8 @@ struct version_history {
     /* A stored "null" version that a newer file at the object's path hides; valid if its
      * `is_stored` is set. The next change drops it. */
     struct object_version hidden;
-    /* Identity of the version that the object's file is stamped as, or zero. Set only by
-     * versions_read_stored(). */
+    /* Identity of the version that the object's file is marked (XATTR_VERSION) as a copy of, or
+     * zero. Set only by versions_read_stored(). */
     struct toystore_op file_identity;
     struct arena arena;
 };
@@ -104,8 +105,8 @@ struct version_history {
 void versions_read(struct vfs_node *bucket, const char *key, struct version_history *ret,
                    vfs_done_fn *done, void *arg);
 /* Like versions_read(), for a program that copies a bucket: gives exactly the versions that are
- * stored, the newest first, whatever the visible file hides or adds. `file_version` is set only if
- * that file is a copy of the first one. */
+ * stored, the newest first, whatever a newer or missing file at the key's path hides or adds.
+ * `file_version` is set only if that file is a copy of the first one. */
 void versions_read_stored(struct vfs_node *bucket, const char *key, struct version_history *ret,
                           vfs_done_fn *done, void *arg);
 /* Like versions_read_stored(), for reading many keys at once: `file_version` and `file_identity`
@@ -232,8 +233,8 @@ struct versions_change {
      * version must then be a stored one. */
     bool leaves_file;
 
-    /* Contents of a new version: a staged or edited file on the bucket's vfs. Once the file has
-     * been installed, the call closes it and sets `*file` to NULL. */
+    /* Contents of a new version: a file from vfs_stage() or vfs_edit() on the bucket's vfs. Once
+     * the file has been installed, the call closes it and sets `*file` to NULL. */
     struct vfs_file **file;
     /* Options for installing the file, as for vfs_install(). For VERSIONS_PUT and VERSIONS_MARK,
      * `exclusive` and `if_version` are conditions on the file at the object's path. */
@@ -255,8 +256,9 @@ struct versions_change {
     struct toystore_op if_identity; /* identity that the version must have; zero for any */
     enum versions_position if_position;
     bool keeps_null; /* true to fail with -EACCES instead of replacing a "null" version */
-    /* Called when an existing visible file is stored as a version; may be NULL. Returns an extended
-     * attribute for the data file, valid until the next call, or one without a name to add none. */
+    /* Called when an existing file at the object's path is stored as a version; may be NULL.
+     * Returns an extended attribute for the data file, valid until the next call, or one without a
+     * name to add none. */
     struct vfs_xattr (*on_adoption)(const struct vfs_result *file);
 
     /* Current time, for object locks: a retention has ended if its date is at most `now_ns`. With
