@@ -15,7 +15,7 @@ struct path_sorter {
     struct slice value;
     uint64_t list_size; /* total bytes of all added paths, with a NUL after each */
 
-    /* The fields below are private. */
+    /* The remaining fields are private. `sorter` holds the added paths and their values. */
     struct sorter sorter;
     enum path_order order;
     struct buf key, record;

@@ -13,8 +13,8 @@ struct window {
     struct {
         struct reply reply;
         const struct tree *tree;
-        /* `entry` is named in errors; `object` is the file whose names the call changes, or
-         * TREE_NONE. */
+        /* Entries of `tree`: the one that the call's error message names, and the file whose names
+         * the call changes (or TREE_NONE). */
         uint32_t entry, object;
     } calls[WINDOW_SIZE];
     size_t started, finished;

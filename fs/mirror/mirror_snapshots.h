@@ -19,7 +19,8 @@ struct cuts {
 
 /* Lists the readable snapshots of all mirrors from and to the run's directory. */
 void cuts_fetch(const struct run *run, struct cuts *ret);
-/* Returns the snapshot of `mirror` (0: any) in this state; its name.cut is 0 if there is none. */
+/* Returns the snapshot of the mirror id `mirror` (0: any) that has the transfer `state`. The
+ * result's id, name.cut, is 0 if there is none. */
 struct cut cuts_find(const struct cuts *cuts, uint32_t mirror, enum cut_state state);
 
 /* Takes the mirror's snapshot `id`, as CUT_SENDING or CUT_RECEIVING. First releases its others in
@@ -32,9 +33,10 @@ void cut_fetch_parts(const struct run *run, const struct cut *cut, struct receiv
 /* Renames the snapshot `cut` to have `state` and the run's failover epoch, and releases the
  * mirror's other snapshots in the same durable step. */
 void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state);
-/* Reassigns the confirmed snapshot `cut` to `mirror`, and releases the old mirror's others. */
+/* Reassigns the fully transferred snapshot `cut` to the mirror with the id `mirror`, and releases
+ * the old mirror's other snapshots. */
 void cut_change_mirror(const struct run *run, struct cut *cut, uint32_t mirror);
-/* Releases the mirror's snapshots in this state. */
+/* Releases the snapshots of the run's mirror that have the transfer `state`. */
 void cuts_release(const struct run *run, enum cut_state state);
 
 /* Returns the snapshot's name, which is valid until the next call. */

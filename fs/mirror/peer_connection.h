@@ -34,9 +34,9 @@ struct message link_expect(struct link *link, enum message_type type);
  * caller frees it. */
 struct scratch_buf link_take_bytes(struct link *link);
 
-/* While this is on, SIGHUP, SIGINT and SIGTERM break the link instead of ending the process, so
- * that the receiver can keep or free the data that it has stored. A second signal ends the process.
- */
+/* While `on`, SIGHUP, SIGINT and SIGTERM break the connection to the peer instead of ending the
+ * process, so that the receiver can keep or free the data that it has stored. A second signal ends
+ * the process. */
 void link_catch_signals(bool on);
 
 /* Prints why the link is broken, and exits the process. */

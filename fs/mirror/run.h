@@ -15,11 +15,11 @@
 
 struct run {
     struct store_client *client;
-    const char *directory; /* the mirrored directory, as a normalized key */
-    /* Template for this side's snapshot names; name.mirror is 0 until known. */
+    const char *directory; /* normalized path of the mirrored directory in the store */
+    /* Template for this side's snapshot names; the mirror's id, name.mirror, is 0 until known. */
     struct mirror_name name;
     char cluster[65];
-    /* The next two fields are set on the receiver, and NULL on the sender. */
+    /* The options of `toystore receive`. Like `lock`, this is NULL on the sender. */
     const struct receive_options *options;
     struct receiver_lock *lock;
 };

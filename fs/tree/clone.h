@@ -33,8 +33,8 @@ struct clone_entry {
     mode_t kind;                /* file type of the source (the S_IFMT bits) */
     struct vfs_node *directory; /* parent directory in the target; NULL if unknown */
     struct vfs_node *node;      /* the entry in the target, if it is a directory; else NULL */
-    /* True if the directory that exists in the target has another inode than the source's, and
-     * another owner, group or mode. */
+    /* True if the target already has a different directory of this name: its inode differs from the
+     * source's, and so does its owner, group or mode. */
     bool is_substitute;
 };
 
@@ -68,7 +68,7 @@ void clone_directory_continue(struct clone_directory *directory);
 extern const struct vfs_attributes clone_unfinished_directory;
 bool clone_is_unfinished(const struct stat *attr);
 /* Gives the directory `target` the attributes in the vfs_inspect() reply `source`, which must stay
- * valid until `done`. The mark of an unfinished directory is cleared last. */
+ * valid until `done`. The mode that marks the directory as an unfinished copy is replaced last. */
 void clone_finish_directory(struct vfs_node *target, const struct reply *source, vfs_done_fn *done,
                             void *arg);
 

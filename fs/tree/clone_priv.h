@@ -25,8 +25,8 @@ struct task {
     enum clone_outcome outcome;
     mode_t kind;
     bool was_there; /* true if a merging clone found the name already in the target */
-    /* True if the directory that exists in the target has another inode than the source's, and
-     * another owner, group or mode. */
+    /* True if the target already has a different directory of this name: its inode differs from the
+     * source's, and so does its owner, group or mode. */
     bool is_substitute;
     struct stat listed; /* source attributes from the listing; complete only for a directory */
     bool may_be_transient;
@@ -37,7 +37,8 @@ struct task {
     /* The directory in the source and its copy; NULL for other file types. */
     struct vfs_node *source, *target;
 
-    /* The remaining fields are used while the task runs in a slot. */
+    /* The task's index in clone->slots. This and the remaining fields are used only while the task
+     * runs. */
     unsigned slot;
     struct reply inspected;
     struct vfs_file *file; /* target file that is being written, or NULL */
@@ -52,7 +53,8 @@ struct task {
     struct clone_directory held;
     /* Task for another hard link to the same file, which runs after this one. */
     struct task *next_name;
-    bool is_large; /* true while the file is counted in clone->large_files */
+    /* True while the task counts as a running copy of a large file (clone->large_files). */
+    bool is_large;
     char path[];
 };
 
@@ -63,13 +65,14 @@ struct clone {
     enum { CLONE_WALKS, CLONE_HAS_WALKED } walk;
     bool is_ended_early;
     struct list ready;
-    size_t unfinished; /* number of tasks in the state TASK_NEW */
+    size_t unfinished; /* number of entries yet to be created in the target (TASK_NEW) */
     struct task *slots[CLONE_SLOTS];
     unsigned running;
     unsigned large_files;
     struct waitq large_waiters;
 
-    /* Contents of the cleanup journal: for each slot, the FILEID that a task in it logged last. */
+    /* Contents of the cleanup journal: for each concurrent task (`slots`), the FILEID that was
+     * logged last, so that a crash leaves no orphan. */
     struct toystore_op noted[CLONE_SLOTS];
     struct waitq journal_waiters, next_journal_waiters;
     struct reply journal_failure;

@@ -11,9 +11,10 @@
 /* Starts emptying the trash in the background. Call it on the thread of the store `face`. The work
  * stops when face->leftovers shows that the process is about to end. */
 struct trash_keeper *trash_keeper_start(const struct store_face *face);
-/* Stops emptying the trash on this node while its store keeps running. The keeper frees itself. */
+/* Stops emptying the trash on this node while its store keeps running. The background task `keeper`
+ * frees itself. */
 void trash_keeper_dismiss(struct trash_keeper *keeper);
-/* Frees the keeper after its store has stopped. Accepts NULL. */
+/* Frees the background task that empties the trash, after its store has stopped. Accepts NULL. */
 void trash_keeper_free(struct trash_keeper *keeper);
 
 #endif

@@ -29,7 +29,7 @@ struct trash_entry {
     enum trash_kind kind;
     uint64_t owner;       /* id of the process that has claimed the entry; 0 if unclaimed */
     uint64_t beat;        /* heartbeat counter, incremented whenever the owner renews its claim */
-    uint64_t removed;     /* number of names deleted so far */
+    uint64_t removed;     /* number of the tree's files and directories deleted so far */
     uint64_t progress_s;  /* Unix time when the entry was added, or a name was last deleted */
     struct slice path;    /* former path of the tree, or target of the copy; empty if unknown */
     struct slice failure; /* error message of the last attempt to delete it; empty if none */
@@ -47,7 +47,8 @@ bool trash_list_decode(struct slice value, struct trash_list *ret);
 void trash_list_encode(const struct trash_list *list, struct buf *out);
 /* Returns the entry with `id`, or NULL. */
 struct trash_entry *trash_list_find(struct trash_list *list, uint64_t id);
-/* Appends `entry`, whose id must be new. Returns false at TRASH_ENTRIES_MAX or TRASH_TREES_MAX. */
+/* Appends `entry`, whose id must be new. Returns false if the list is full (TRASH_ENTRIES_MAX or
+ * TRASH_TREES_MAX). */
 bool trash_list_add(struct trash_list *list, const struct trash_entry *entry);
 void trash_list_remove(struct trash_list *list, uint64_t id);
 

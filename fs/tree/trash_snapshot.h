@@ -18,12 +18,14 @@ enum { SNAPSHOT_OBSTACLE_LASTING_MS = 300000 };
 struct trash_snapshot_options {
     struct vfs *vfs;
     uint64_t id;
-    /* The path of the tree in the undo snapshot; borrowed. If it is empty, the tree counts as
-     * changed. NULL: the work ends before the comparison, in the state UNCOMPARED. */
+    /* The tree's path in the snapshot from before its removal, with which the trashed tree is
+     * compared; borrowed. If it is empty, the tree counts as changed. NULL: only take the snapshot,
+     * and end in the state TRASH_SNAPSHOT_UNCOMPARED. */
     const char *path;
     bool (*goes_on)(void *arg); /* polled often; returning false aborts the work with -EINTR */
-    /* Called when the work has ended. Without an error, `status` has the state DUE only if the tree
-     * is not in the trash. `why` explains an error, or the state MISSED. */
+    /* Called when taking and comparing the snapshot has ended. Without an error, the snapshot is
+     * still pending (TRASH_SNAPSHOT_DUE) only if the tree is not in the trash. `why` explains an
+     * error, or why no snapshot was taken (TRASH_SNAPSHOT_MISSED). */
     void (*done)(void *arg, int error, const char *why, struct trash_snapshot_status status);
     void *arg;
 };

@@ -25,7 +25,8 @@ struct tree_attributes {
 };
 
 struct tree_entry {
-    /* The fields up to `name_size` are set by the tree, not by the caller of tree_add(). */
+    /* Entry numbers of the parent directory, and of the file's first hard link. The fields up to
+     * `name_size` are set by the tree, not by the caller of tree_add(). */
     uint32_t parent, primary;
     uint32_t first_child, child_count;
     uint64_t name_at;
@@ -33,11 +34,14 @@ struct tree_entry {
 
     /* True if the entry was read from a store. Only then are the fields up to `identity` set. */
     bool is_stored;
-    /* Number of the source, such as a snapshot; hard links are joined only within one. */
+    /* Number of the snapshot or other source that the entry was read from; hard links are joined
+     * only within one source. */
     uint8_t part;
-    /* True if the directory is an S3 bucket; true if automatic snapshots may omit its files. */
+    /* Respectively: the directory is an S3 bucket; automatic snapshots may omit its files. */
     bool is_bucket, may_have_transient_files;
-    bool is_redirect; /* true for a directory read from another source (`part`) than its siblings */
+    /* True for a directory that was read from another snapshot or source (`part`) than its
+     * siblings. */
+    bool is_redirect;
     struct vfs_identity identity;
 
     struct tree_attributes attr;

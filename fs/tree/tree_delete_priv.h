@@ -73,14 +73,16 @@ struct reap {
     struct item *above; /* item for the directory that contains the tree's root */
     char *top_name;
     struct walker *walker;
-    /* The current round's work: directories entered, files found, and directories fully walked. */
+    /* The current batch of the tree's deletion: directories entered, files found, and directories
+     * fully walked. */
     struct items entered, files, left;
     struct toystore_op *left_ids;
     struct buf notes;
-    struct cursor replayed; /* position in `notes` of the next cleanup note to replay */
+    /* Position in `notes`, the cleanup journal, of the next interrupted file deletion to finish. */
+    struct cursor replayed;
     uint64_t cleanup_mark;
 
-    /* Progress of reap_call_for_each() in the current state. */
+    /* The items for which reap_call_for_each() is starting calls; its progress follows. */
     const struct items *items;
     size_t next_item;
     item_fn *start;

@@ -51,8 +51,11 @@ struct label {
     bool has_settings;
     /* Quota and storage class of "./", including an inherited class. */
     struct directory_settings top;
-    bool has_barriers; /* true if the next two fields are valid; never for a whole store */
-    /* Search permissions of the directories above "./", without and with "./" itself. */
+    /* True if the label records the search permissions of the source's parent directories; never
+     * for a whole store. */
+    bool has_barriers;
+    /* Search (x) permissions that restrict access to the backed-up directory: those of its parents,
+     * and those plus its own. */
     struct barriers barriers_above, barriers_within;
 };
 
@@ -69,7 +72,8 @@ void label_encode(struct buf *out, const struct label *label);
 /* Decodes a backup's label from a pax comment. Leaves *ret alone for another program's comment. */
 void label_decode(struct slice comment, struct label *ret);
 void directory_settings_encode(struct buf *out, const struct directory_settings *settings);
-/* Appends settings that directory_settings_decode() rejects in every release; see BACKUP_NOTICE. */
+/* Appends directory settings that no release can decode, so that releases before 0.3.0 fail on an
+ * archive that they would restore wrongly; see BACKUP_NOTICE. */
 void directory_settings_encode_unreadable(struct buf *out);
 /* Decodes a directory's quota and storage class from a pax comment. Returns false if it is
  * malformed. Another program's comment means no settings. */

@@ -24,7 +24,8 @@ struct chain_position {
     bool after_unlabelled; /* true if an archive without a label was restored after `file` */
     bool is_check;         /* true for restore --check, which only verifies the archives */
     bool is_directory;     /* true if the user has named a directory of archives */
-    /* True if the archives to restore include the one in `record`, so earlier ones do no harm. */
+    /* True if this restore repeats the archive that the target received last (`record`), so it may
+     * begin with an earlier archive. */
     bool replays;
     /* True if the target has files, perhaps from an archive without a label. */
     bool target_has_files;
@@ -41,7 +42,7 @@ void chain_begin(struct chain_position *position, const struct label *label);
 void chain_advance(struct chain_position *position, const struct label *label, const char *file);
 
 /* Returns true if the archives in `files`, which ends with NULL, can be restored in this order.
- * Prints each gap in the chain, and sets position->replays. */
+ * Prints each break in the chain of incremental backups, and sets position->replays. */
 bool chain_admits_all(struct chain_position *position, char *const *files);
 
 /* Returns true if the new archive `next` may overwrite `file`. Prints the reason and returns false

@@ -26,7 +26,7 @@ struct member {
     size_t xattr_count;
     /* True if the archive's writer is known to record all extended attributes. */
     bool xattrs_are_complete;
-    /* Open file with the data, for a member that is not from an archive; borrowed. */
+    /* Open file in the store that supplies the data instead of an archive, or NULL; borrowed. */
     struct vfs_file *file;
     bool has_settings; /* true if the archive records the directory's quota and storage class */
     struct directory_settings settings;
@@ -57,7 +57,8 @@ uint64_t tar_reader_size(const struct tar_reader *reader);
 /* Reads and returns the next member, which the caller frees; NULL at the end, or if the archive is
  * broken. A member that is unusable, such as one with ".." in its name, is reported and skipped. */
 struct member *tar_reader_next(struct tar_reader *reader);
-/* Returns the archive's label, which is known after the first tar_reader_next(). */
+/* Returns the archive's label (its place in a backup chain, and the root's settings), which is
+ * known after the first tar_reader_next(). */
 const struct label *tar_reader_label(const struct tar_reader *reader);
 /* Reads only the label of `file`, and prints nothing. Returns false if the file is not a readable
  * archive, or could not be read a second time. */

@@ -15,11 +15,13 @@ struct tar_source {
     int fd;
     uint64_t file_size; /* size of the input in bytes; 0 unless it is a regular file */
     bool is_device; /* true if the input is a device, so unrelated data may follow the archive */
-    struct archive *decompressor; /* NULL for an uncompressed regular file, which allows seeking */
-    struct buf window;            /* the bytes last passed to libarchive's tar reader */
-    uint64_t window_start;        /* offset of `window` in the archive */
-    bool failed;                  /* true if a read has returned an error */
-    bool is_exhausted;            /* true if a read has reached the end of the file */
+    /* Libarchive reader that decompresses the input; NULL for an uncompressed regular file, which
+     * allows seeking. */
+    struct archive *decompressor;
+    struct buf window;     /* the bytes last passed to libarchive's tar reader */
+    uint64_t window_start; /* offset of `window` in the archive */
+    bool failed;           /* true if a read has returned an error */
+    bool is_exhausted;     /* true if a read has reached the end of the file */
     bool in_header;
     uint64_t header_start;
     /* True to compute the checksum, so no data is skipped; set it before the first header. */

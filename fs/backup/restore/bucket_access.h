@@ -15,7 +15,8 @@ bool bucket_access_applies(const struct job *job);
  * its own. `old` has the directory's extended attributes, and must last as long as the job; it is
  * NULL for a new directory. */
 void bucket_access_prepare(struct job *job, const struct reply *old);
-/* Sets the bucket ACLs and policies that were deferred to the end of the archive, if `all_done`. */
+/* Sets the bucket ACLs and policies that were deferred to the end of the archive. Does nothing
+ * unless `all_done`: the whole archive was restored, with no failure and no skipped deletion. */
 void bucket_access_finish(struct extraction *extraction, bool all_done);
 /* At the end of a restore, prints which buckets are public or have kept their own ACL and policy,
  * and frees extraction->buckets. */

@@ -12,12 +12,13 @@
 /* Returns the path of `directory` below extraction->top, without symbolic links. The caller frees
  * it. */
 char *placement_real_path(const struct extraction *extraction, const struct vfs_node *directory);
-/* Records that the restore uses `directory`, which was found at or below extraction->top. */
+/* Records that the restore uses `directory`, which was found at or below extraction->top, so that a
+ * concurrent rename of it can be detected. */
 void placement_note(struct extraction *extraction, const struct vfs_node *directory);
 /* Records that the restore itself deletes or replaces any directory at `path`. */
 void placement_forget(struct extraction *extraction, const char *path);
-/* Prints each topmost directory that is no longer at its path, and returns their number. Frees the
- * records. */
+/* Prints each topmost directory that was renamed or removed while the restore used it, and returns
+ * their number. Frees the records of placement_note(). */
 unsigned placement_verify(struct extraction *extraction);
 
 #endif

@@ -36,14 +36,15 @@ struct commit {
     struct waitq links; /* hard links to this path, which start when this commit completes */
     uint64_t began_ms, ended_ms;
     bool is_large;
-    /* True if the file replaces a directory that the restore has recorded. */
+    /* True if the file replaces a directory that this restore has restored or used. */
     bool replaces_directory;
 
     /* The fields below are only for a hard link. */
     /* Directories of the link and of its target; hold references. */
     struct vfs_node *parent, *target_parent;
     char *real_target;
-    /* Events to await before starting: the wakeup of queued_links, and the target's commit. */
+    /* Number of events that a hard link awaits before it is made: the start of its batch
+     * (extraction.queued_links), and the commit of its target. */
     unsigned waits;
     int target_error;
 };
@@ -62,11 +63,13 @@ struct extraction {
     unsigned failures;        /* number of failures, each already printed */
     struct progress progress; /* progress.files counts the restored members, except directories */
 
-    /* The fields below are private. */
-    struct path_map deletions;   /* set of the paths to delete at the end of the archive */
+    /* The remaining fields are private. `deletions` is the set of the paths to delete at the end of
+     * the archive. */
+    struct path_map deletions;
     struct path_map directories; /* a restored directory's path -> struct directory_times */
     struct path_map failed; /* path of a member that was not restored -> its file type (mode_t) */
-    /* Path of a parent directory created without a member -> enum implied_state. */
+    /* Path of a parent directory that was created without an archive member of its own -> enum
+     * implied_state. */
     struct path_map implied;
     /* S3 bucket name -> state of its ACL and policy (bucket_access.c), for all archives. */
     struct path_map buckets;
@@ -75,22 +78,25 @@ struct extraction {
     struct path_map placed;
     struct path_map outward; /* set of the archive's symbolic links with ".." in their target */
     bool has_leftovers;      /* true if the deletions of an archive of the chain were skipped */
-    /* Directories above the previous member, outermost first, and without `top`. One with a
-     * symbolic link in its path is the only one, and serves only one member. */
+    /* Cache of the directories above the previous member, outermost first, and without `top`. A
+     * directory reached through a symbolic link is cached alone, and only for one member. */
     struct open_directory parents[OPEN_DIRECTORIES_MAX];
     size_t parent_count;
     /* Directory of the previous hard link's target; or zeroed. */
     struct open_directory target_parent;
-    /* Search restrictions of the source's parent directories that the target lacks, without and
-     * with "./" itself; see extract_access.h. */
+    /* Directory search (x) permissions that kept users out of the backup's source, and that the
+     * target lacks: those of its parents, and those plus the source's own (extract_access.h). */
     struct barriers barriers_above, barriers_within;
-    bool has_narrowed; /* true once permissions have been restricted, and that was printed */
+    /* True once a member's permissions were restricted as the source's parents did, and that was
+     * printed. */
+    bool has_narrowed;
     struct commit commits[COMMITS_MAX];
     uint64_t commits_started, commits_ended;
     unsigned large_commits;   /* commits in progress of files over VFS_SMALL_MAX bytes */
     unsigned running_commits; /* commits whose vfs calls have started and not completed */
     bool has_event; /* wakes extraction_await_input(): a commit has ended, or input is readable */
-    /* Hard links that start together, once one of them is the oldest commit. */
+    /* Hard links that wait to be made as one batch, when one of them is the oldest pending
+     * commit. */
     struct waitq queued_links;
 };
 

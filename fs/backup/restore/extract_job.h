@@ -16,8 +16,10 @@ struct job {
     /* Storage for the extended attributes in `attributes`; the items are borrowed. */
     struct vfs_xattr *xattrs;
     struct reply call; /* result of the last vfs call */
-    bool stays_narrow; /* true if the directory gets its mode and access ACL only later */
-    const char *why;   /* message for a failure that `call` does not describe */
+    /* True if the directory's archived mode and access ACL may admit more users, and so are set
+     * only at the end of the archive. */
+    bool stays_narrow;
+    const char *why; /* message for a failure that `call` does not describe */
 };
 
 /* Initializes the job that restores `member`: prepares its attributes and resolves its parent

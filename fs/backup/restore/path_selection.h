@@ -13,8 +13,9 @@ struct selection {
     const char *path; /* the clean path to restore, never ""; borrowed, like `files` */
     char *const *files;
     size_t file_count;
-    struct path_map chosen; /* path -> struct choice, for `path` and all below it */
-    struct map enclosing;   /* path -> struct member, for the directories above it */
+    /* Path at or below `path` -> the archive member with its final state (struct choice). */
+    struct path_map chosen;
+    struct map enclosing; /* path of a directory above `path` -> its struct member */
     size_t deleted_by; /* index of the archive that deleted `path`; file_count if it still exists */
     struct link_origins links;
     struct bucket_selection buckets;

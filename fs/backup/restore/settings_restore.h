@@ -14,8 +14,10 @@ struct settings_restore {
     struct store_client *client;
     const char *top_path;
     struct settings before; /* the cluster's quotas and classes when the command began */
-    struct map wanted;      /* path in the store -> struct wanted_settings */
-    unsigned failures;      /* number of failures, each already printed */
+    /* A restored directory's path in the store -> the quota and class to set (struct
+     * wanted_settings). */
+    struct map wanted;
+    unsigned failures; /* number of failures, each already printed */
 };
 
 /* Reads the current quotas and storage classes for a restore into `top_path`. Returns false after
@@ -27,7 +29,8 @@ bool settings_restore_begin(struct settings_restore *ret, struct store_client *c
 void settings_restore_directory(struct settings_restore *restore, const char *path,
                                 const struct vfs_node *node,
                                 const struct directory_settings *archived);
-/* Call after a deletion list: removes the quota and class of `path` if it is no directory now. */
+/* Removes the quota and storage class of `path`, which the archive lists as deleted, if it is no
+ * longer a directory. */
 void settings_restore_deleted(struct settings_restore *restore, const char *path);
 void settings_restore_finish(struct settings_restore *restore);
 void settings_restore_free(struct settings_restore *restore);

@@ -13,8 +13,8 @@
 #include "buckets/object_version_list.h"
 
 struct bucket_stamps {
-    /* The previous backup's index entries; borrowed. A row has `is_known` until its entry is
-     * replaced, and `is_candidate` if its version may be lost. */
+    /* The previous backup's index entries for S3 settings and versions; borrowed. A row has
+     * `is_known` until its entry is replaced, and `is_candidate` if its version may be lost. */
     struct row_table *old;
     struct row_cursor cursor;
     /* Common name prefix of the current S3 key's entries, without the version ID. */

@@ -20,9 +20,13 @@ struct copier {
     struct tar_output *output;
     struct index *index; /* index for incremental backups; NULL for a standalone archive */
     const struct settings *settings;
-    struct store_client *client; /* `client` and `directory` are for increment_guard_check() */
+    /* The cluster connection and the backed-up `directory`, for the check that an incremental
+     * backup lists no lost file as deleted (increment_guard_check()). */
+    struct store_client *client;
     const char *directory;
-    int refusal; /* exit status of increment_guard_check(); unless 0, nothing is written */
+    /* Exit status if the backup was refused because of data loss, so that nothing is written; else
+     * 0. */
+    int refusal;
     const struct lost_files *lost;
     /* Set of the lost paths that the archive lists in BACKUP_LOST (format.h). */
     struct path_map lacking;
@@ -43,7 +47,8 @@ void copy_changed(struct copier *copier, struct tree_scan *scan);
 void copy_note_lost(struct copier *copier, const char *path, const char *why);
 /* Writes the list of lost files into the archive as BACKUP_LOST, unless the list is empty. */
 void copy_lost_list(struct copier *copier);
-/* Writes the archive member that makes restores by releases before 0.3.0 fail (format.h). */
+/* Writes the archive member that makes releases before 0.3.0 fail, instead of restoring the members
+ * about S3 buckets as files (BACKUP_NOTICE in format.h). */
 void copy_notice(struct copier *copier);
 /* Writes a list of distinct paths, such as one of deletions (format.h), as the private member
  * `name`, unless it is empty, and clears the list. */

@@ -21,7 +21,7 @@ struct copy_queue {
     struct row_cursor cursor;
     uint64_t vanished; /* number of rows that the scan had already marked ROW_VANISHED */
 
-    /* The fields below are private. */
+    /* The remaining fields are private. `entries` is a ring of the prefetched changed files. */
     struct copy_entry entries[COPY_QUEUE_SIZE];
     uint64_t started, taken, released;
     struct open_directory *directories; /* the directories above the cursor, indexed by depth */

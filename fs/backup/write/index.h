@@ -19,8 +19,8 @@ enum index_format {
 
 struct index {
     struct row_table files; /* attributes of each file already backed up, by clean path */
-    struct row_table
-        versions; /* entries for S3 settings and object versions (bucket_index_entries.h) */
+    /* Entries for S3 settings and object versions (bucket_index_entries.h). */
+    struct row_table versions;
     /* The next archive's place in the chain, without its id; next.chain is 0 until one is
      * chosen. */
     struct chain_link next;
@@ -35,7 +35,7 @@ struct index index_new(struct scratch *scratch);
 /* Frees the entries of an index, which may be zeroed. */
 void index_free(struct index *index);
 /* Merges `other` into `index`, so that the result is valid whichever of the two describes the chain
- * of archives. A path on which they differ gets a stamp that matches nothing, so the next backup
+ * of archives. A path on which they differ gets attributes that match no file, so the next backup
  * copies or deletes it, and may follow the last archive of either. */
 void index_merge(struct index *index, struct index *other);
 

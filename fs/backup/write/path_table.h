@@ -28,13 +28,14 @@ struct row {
     struct stamp known; /* the file's attributes in the backup index; valid if `is_known` */
     /* The attributes that the scan found; with VFS_LIST_NAMES, only a file's inode and type. */
     struct stamp seen;
-    uint64_t handle;     /* if `is_directory`: offset of its saved handle, for tree_scan_open() */
-    uint8_t mark;        /* enum row_mark */
-    uint8_t stamp_state; /* enum row_stamp_state */
+    uint64_t handle; /* if `is_directory`: offset of its saved handle, for tree_scan_open() */
+    /* An enum row_mark: whether the path is unchanged, changed, gone or lost. */
+    uint8_t mark;
+    uint8_t stamp_state; /* an enum row_stamp_state: where `known` comes from */
     bool is_known;
     bool is_directory; /* true for a directory that the scan has entered */
     bool is_bucket;    /* true if the path is an S3 bucket, or was one when last listed */
-    /* Temporary mark for a decision that takes several passes; otherwise false. */
+    /* True while a decision that takes several passes over the table has this row shortlisted. */
     bool is_candidate;
 };
 
@@ -75,7 +76,7 @@ struct row_cursor {
     uint64_t position;
     size_t depth; /* number of rows held: the current one and its ancestors */
 
-    /* The fields below are private. */
+    /* The remaining fields are private. `levels` has the current row and its ancestors. */
     struct row_level *levels;
     size_t capacity;
     uint64_t next;

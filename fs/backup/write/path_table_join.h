@@ -11,7 +11,8 @@ typedef const struct stamp *row_stamp_fn(const struct row *row);
 struct row_join {
     row_stamp_fn *offers, *seeks;
     bool compares_content; /* true to match rows by inode, size and mtime; false by inode alone */
-    /* Called in table order for each row whose `seeks` key equals the `offers` key of any row. */
+    /* Called in table order for each row whose join key from seeks() equals any row's join key from
+     * offers(). */
     void (*on_match)(void *arg, struct row_cursor *at);
     void *arg;
 };

@@ -14,11 +14,12 @@ struct tree_scan_options {
     /* Files acknowledged as lost, to mark instead of failing on them; may be NULL. */
     const struct lost_files *lost;
     /* The cluster's quotas and storage classes, or NULL. A directory that has any gets a different
-     * stamp, so that an incremental backup notices when they are removed. */
+     * change stamp (file_change_stamp.h), so that an incremental backup notices when they are
+     * removed. */
     const struct settings *settings;
-    /* True for a backup's first scan, which reports skipped sockets, and counts the omissions of an
-     * automatic snapshot as errors. It also marks directories with a quota or class as changed,
-     * because every archive has all settings. */
+    /* True for a backup's first scan, which reports skipped sockets, and counts files that an
+     * automatic snapshot has omitted as errors. It also marks directories with a quota or class as
+     * changed, because every archive has all settings. */
     bool is_first_pass;
 };
 
@@ -29,10 +30,11 @@ struct tree_scan {
     enum vfs_list_detail detail;
     bool top_is_stored; /* false for the store's root if its attributes were never set */
     unsigned errors; /* number of errors, each printed; unless 0, a missing path may still exist */
-    /* Numbers of rows that are in the index, are reverted by data loss, and are S3 buckets. A step
-     * that concerns such rows is skipped if there are none. */
+    /* Numbers of scanned paths that, respectively, are in the backup index, were reverted by data
+     * loss, and are S3 buckets. A step that concerns such paths is skipped if there are none. */
     uint64_t known_count, set_back_count, bucket_count;
-    /* Indexed paths that are missing, of another type, or another directory. */
+    /* Number of paths in the backup index that are now missing, have another type, or name a
+     * different directory. */
     uint64_t replaced_count;
     struct scratch_array handles;
 };

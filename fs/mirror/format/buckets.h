@@ -22,7 +22,9 @@ struct listed_bucket {
 struct bucket_list {
     struct listed_bucket *items;
     size_t count;
-    struct blob *encoded, *paths; /* the BUCKETS and PATHS messages, from which the items borrow */
+    /* The sender's messages that list the buckets (BUCKETS) and their paths (PATHS); `items` borrow
+     * from them. */
+    struct blob *encoded, *paths;
 };
 
 void bucket_list_append(struct buf *out, uint32_t entry, struct slice settings);
@@ -36,8 +38,8 @@ void bucket_list_free(struct bucket_list *list);
 
 size_t bucket_slot_count(size_t key_count);
 size_t bucket_slot_of(struct slice key, size_t slot_count);
-/* Returns the number of slot digests (8 bytes each, little-endian) in a HOLDINGS message of `size`
- * bytes, or 0 if that size is invalid. */
+/* Returns into how many hash slots the receiver has divided a bucket's keys, given the `size` of
+ * its HOLDINGS message: one digest (8 bytes, little-endian) per slot. 0 if that size is invalid. */
 size_t bucket_slots_in(uint64_t size);
 
 /* ---- KEYS and WANTED ---- */
@@ -47,7 +49,8 @@ struct key_batch {
     size_t count;
 };
 
-/* Decodes a KEYS message; false if malformed. The caller frees the keys whatever the result. */
+/* Decodes a KEYS message, a batch of S3 keys with their versions; false if malformed. The caller
+ * frees the keys whatever the result. */
 bool key_batch_decode(struct slice bytes, struct key_batch *ret);
 void key_batch_clear(struct key_batch *batch);
 
@@ -56,8 +59,8 @@ struct wanted_version {
 };
 
 void wanted_version_append(struct buf *out, struct wanted_version wanted);
-/* Decodes the next item of a WANTED message. Returns false if it is malformed, or names no version
- * in `batch` that has data. */
+/* Decodes the next object version that the receiver requests in a WANTED message. Returns false if
+ * it is malformed, or names no version in `batch` that has data. */
 bool wanted_version_take(struct cursor *cursor, const struct key_batch *batch,
                          struct wanted_version *ret);
 

@@ -37,7 +37,8 @@ struct plan_item {
     uint32_t basis;
     bool described;  /* true if the plan sets the object's attributes; always if it is created */
     bool has_xattrs; /* while a plan is built: true once `xattrs` have been read */
-    /* Extended attributes, from plan_xattrs_encode(); only if `described`. */
+    /* Extended attributes, from plan_xattrs_encode(); only if the plan sets attributes
+     * (`described`). */
     struct plan_text xattrs;
     struct plan_text target; /* target of a symbolic link that is created */
 };

@@ -14,14 +14,14 @@ enum { STATE_SIZE_MAX = TOYSTORE_KEY_SIZE_MAX + 200 };
 struct state {
     uint32_t mirror;
     /* The id of a sent snapshot (0: none), and the digest of its files' versions, which saves
-     * reading that snapshot if nothing has changed. Until there is one, `digest` is the
-     * source_digest() of the source of the first run. */
+     * reading that snapshot if nothing has changed. Until a snapshot is sent, `digest` identifies
+     * the first run's source cluster and directory (source_digest()). */
     uint32_t cut;
     uint64_t digest;
     char directory[TOYSTORE_KEY_SIZE_MAX + 1];
 };
 
-/* Appends the state as text. The size depends only on the directory. */
+/* Appends the text of the sender's state file. Its size depends only on state->directory. */
 void state_encode(const struct state *state, struct buf *out);
 /* Decodes a state file. Returns false unless `bytes` are exactly as state_encode() writes them. */
 bool state_decode(struct slice bytes, struct state *ret);

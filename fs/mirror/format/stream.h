@@ -128,7 +128,8 @@ struct hello {
     } offers[SNAPSHOT_NAMES_MAX];
     size_t offer_count;
     struct source source;
-    uint32_t overwrite; /* the sender's --overwrite code, or 0 */
+    /* The sender's --overwrite code, which confirms replacing another source's mirror; or 0. */
+    uint32_t overwrite;
     bool knows_buckets;
     /* True if the sender restricts the root's permissions to the users that its parent directories
      * admit (send/root_permissions.h). */

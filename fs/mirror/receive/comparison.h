@@ -26,21 +26,25 @@ struct goal {
     struct scanned_tree *base;
     struct plan plan;
     struct journal journal;
-    /* Removed S3 buckets that object locks keep, and that may also exist. */
+    /* S3 buckets that the source has removed, but that object locks keep on the receiver; they may
+     * exist in addition to the planned tree. */
     const struct kept_buckets *kept;
 };
 
 /* The comparison's result for one entry of the receiver's directory. */
 struct comparison_of_found {
-    /* The planned file (its first hard link) whose contents the entry has, or none. */
+    /* The file of the desired tree (its first hard link) whose contents this entry of the
+     * receiver's directory has, or none. */
     struct plan_id object;
-    struct plan_id place; /* the planned name of `object` at which the entry already is, or none */
+    /* The desired tree's name for this file, if the receiver's entry already has that name; or
+     * none. */
+    struct plan_id place;
 };
 
 /* The comparison's result for one entry of the planned tree. */
 struct comparison_of_plan {
-    /* An existing entry with the planned contents, or none; set only for a file's first hard
-     * link. */
+    /* An entry of the receiver's directory that has the desired contents, or none; set only for a
+     * file's first hard link. */
     struct found_id instance;
     /* True if the attributes were changed on the receiver; set only for a file's first hard
      * link. */
@@ -52,7 +56,8 @@ struct comparison {
     const struct goal *goal;
     struct scanned_tree *found;
     enum comparison_mode mode;
-    struct found_id staging; /* the staging directory's entry in `found`, or none */
+    /* The staging directory's entry in the receiver's scanned tree `found`, or none. */
+    struct found_id staging;
     struct scratch_rows of_found, of_plan;
 
     bool times_differ;

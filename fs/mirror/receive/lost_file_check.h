@@ -20,8 +20,8 @@ struct suspects {
     uint64_t last_loss;
 };
 
-/* Finds the files to check, from the cluster's record of data losses. Exits if that record is
- * unreadable. The caller frees ret->paths. */
+/* Finds the mirrored files that the receiver may have lost, from the cluster's record of data
+ * losses. Exits if that record is unreadable. The caller frees ret->paths. */
 void suspects_fetch(const struct run *run, struct suspects *ret);
 /* Records durably that later runs need not check these data losses again, and empties *suspects. */
 void suspects_settle(const struct run *run, struct suspects *suspects);
@@ -29,14 +29,16 @@ void suspects_settle(const struct run *run, struct suspects *suspects);
 void suspects_add_everything(const struct run *run);
 
 /* Reads the regular files in `files`, and appends to `ret` those that are unreadable although the
- * cluster answers. `scanned` must have DAMAGE_HIDES. */
+ * cluster answers. `scanned` must have been opened with DAMAGE_HIDES, so that such a file is not
+ * fatal. */
 void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
                  struct entry_list *ret);
 /* Reads the suspected files of the receiver's snapshot `base`, and lists and prints the lost ones.
  * Removes the staging directory if that has a lost file. The caller frees *ret. */
 void lost_find(struct scanned_tree *base, const struct suspects *suspects, struct entry_list *ret);
-/* Reports the files of base->corrupt, and removes those that are still unreadable. The scanned
- * snapshot does not list them, so they would count as local changes. */
+/* Reports the unreadable files that the scan of the receiver's snapshot `base` has omitted, and
+ * removes from the live directory those that are still unreadable. They would otherwise count as
+ * local changes. */
 void lost_remove_names(struct scanned_tree *base);
 /* Before a failover, records a data loss if the receiver's snapshot `base` may lack files. No run
  * can then delete the former source's copies until the loss is acknowledged (loss_guard.h). */

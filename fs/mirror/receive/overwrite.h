@@ -13,8 +13,9 @@
 /* Reads which source the directory is mirrored from. ret->mirror is 0 if none is recorded. */
 void overwrite_read_record(const struct run *run, struct source_record *ret);
 
-/* Stops the run unless the sender continues the mirror run.name.mirror, or may overwrite it.
- * Returns the record that the receiver must store for this sender. */
+/* Exits unless the sender continues the mirror with the id run.name.mirror, or may overwrite it.
+ * `known` is the stored record of the mirror's source; returns the record to store for this
+ * sender. */
 struct source_record overwrite_check(const struct receiver *receiver, const struct hello *hello,
                                      const struct source_record *known);
 /* Stores `record` as the source of the run's mirror, unless it equals the stored record `known`. */

@@ -9,8 +9,8 @@
 #include "mirror/receive/comparison.h"
 
 /* Encodes a plan that rolls the live directory back to the last confirmed snapshot; `comparison`
- * compares the two. A regular file that the plan creates is a copy of the snapshot's file `basis`,
- * or without one, the live file of its name. */
+ * compares the two. A regular file that the plan creates is copied from the snapshot's file
+ * plan_item.basis; if that is TREE_NONE, the live file at the same path is kept. */
 void repairs_encode(const struct comparison *comparison, struct scratch_buf *out);
 
 #endif

@@ -16,8 +16,12 @@ struct stage {
     struct scanned_tree scanned; /* access to the staging directory */
     struct window window;
     struct node_cache directories; /* nodes of the new directories, by their entries in the plan */
-    struct entry_map homes;        /* a new entry -> its nearest ancestor that already exists */
-    uint32_t home; /* the ancestor that stage_home() looked up last, cached in `home_node` */
+    /* An entry that the plan creates -> its nearest ancestor that already exists on the
+     * receiver. */
+    struct entry_map homes;
+    /* The existing ancestor directory that stage_home() looked up last; `home_node` caches its
+     * node. */
+    uint32_t home;
     struct vfs_node *home_node;
     struct needs needs;
     struct vfs_file *writing; /* the file that is open for writing, or NULL */
@@ -30,7 +34,8 @@ void stage_open(struct stage *stage, struct scanned_tree *base, const struct pla
 /* Waits until everything that was staged is durable, and frees the stage. */
 void stage_close(struct stage *stage);
 
-/* Stages a file of stage->needs as a hard link to the live file that has its name. */
+/* Supplies the contents of the plan's new file `entry` (of stage->needs) by hard-linking the live
+ * file at the same path into the staging directory. */
 void stage_existing_file(struct stage *stage, uint32_t entry);
 
 /* Returns the staging path of the plan's new `entry`. May block. The result borrows from `name`. */

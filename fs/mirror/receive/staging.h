@@ -16,11 +16,11 @@
 
 struct short_name staging_slot(uint32_t entry);
 struct short_name staging_part(uint32_t entry);
-/* Returns the key of the staging directory. The caller frees it. */
+/* Returns the staging directory's path in the store. The caller frees it. */
 char *staging_path(const struct run *run);
 
-/* Creates the mirrored directory and its staging directory, where they are missing, for root alone.
- */
+/* Creates the mirrored directory and its staging directory, each with access for root only, if they
+ * are missing. */
 void staging_create(const struct run *run);
 /* Removes the staging directory with everything in it, if it exists. A directory with an S3 bucket,
  * which an interrupted run was moving, is put into the mirrored directory instead. */

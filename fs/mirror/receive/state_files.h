@@ -10,7 +10,8 @@
 
 /* Returns the contents of the mirror receiver's state file `kind`, or NULL if it is missing. */
 struct blob *note_read(const struct run *run, const char *kind);
-/* Replaces the receiver's state file `kind`. Atomic and durable, as is note_remove(). */
+/* Replaces the mirror receiver's state file `kind` with `bytes`. Atomic and durable, as is
+ * note_remove(). */
 void note_write(const struct run *run, const char *kind, struct slice bytes);
 void note_remove(const struct run *run, const char *kind);
 
