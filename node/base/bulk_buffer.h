@@ -25,7 +25,8 @@ static inline bool is_offloaded(size_t size)
     return size > LOOP_VALUE_MAX;
 }
 
-/* Like blob_new() and blob_copy(), but use a shareable bulk buffer if is_bulk() of the size. */
+/* Like blob_new() and blob_copy(), but use a shareable bulk buffer for more than SMALL_VALUE_MAX
+ * bytes. */
 struct blob *bulk_new(size_t size);
 struct blob *bulk_copy(struct slice bytes);
 
@@ -49,7 +50,8 @@ bool bulk_has_padding(struct slice inner);
 
 /* Declares that `inner` is all that is still used of its bulk buffer. The rest becomes padding. */
 void bulk_narrow(struct slice inner);
-/* Declares that the bytes before `first` in its bulk buffer are unused. They become padding. */
+/* Declares that the bytes before `first` in its bulk buffer are unused. They become padding, which
+ * bulk_insert() may fill. */
 void bulk_drop_before(const uint8_t *first);
 /* Extends `bytes` in place to a blob of `size` bytes, and returns it for the caller to fill.
  * Returns NULL unless `bytes` are the last used bytes of a bulk buffer with enough space. */

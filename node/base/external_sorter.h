@@ -47,18 +47,19 @@ void sorter_add(struct sorter *sorter, struct slice key, const struct slice *par
 #define BYTES_OF(object) slice_of(&(object), sizeof(object))
 /* Ends the input. Afterwards, records can be read but not added. */
 void sorter_seal(struct sorter *sorter);
-/* Returns the next record of a sealed sorter, or false at the end. The record stays valid until a
- * sorter_peek() or sorter_do_io() that follows sorter_pop(). */
+/* After sorter_seal(): returns the next record without consuming it, or false at the end. The
+ * record stays valid until a sorter_peek() or sorter_do_io() that follows sorter_pop(). */
 bool sorter_peek(struct sorter *sorter, struct sorter_record *ret);
 void sorter_pop(struct sorter *sorter);
-/* Returns the next record of a sealed sorter and consumes it, or returns false at the end. */
+/* After sorter_seal(): returns the next record and consumes it, or returns false at the end. */
 bool sorter_next(struct sorter *sorter, struct sorter_record *ret);
 
 /* Returns true if the buffer is full, or must be filled before the next sorter_peek(). */
 bool sorter_needs_io(const struct sorter *sorter);
 void sorter_do_io(struct sorter *sorter);
 
-/* Saves the sorter in a checkpoint of its scratch space, or loads an empty one from it. */
+/* Serializes the sorter into `image`, for a checkpoint of its scratch space, or loads that state
+ * into an empty sorter. */
 void sorter_image(struct image *image, struct sorter *sorter);
 
 /* Copies the first `size` bytes of a value, and returns the rest. */

@@ -15,9 +15,9 @@ struct driver;
 typedef void lease_hook_fn(void *arg, uint64_t hash);
 void lease_hook_set(struct driver *driver, lease_hook_fn *ended, void *arg);
 
-/* Finds the lease that covers `key`, like lease_report_find(). Returns false once the node is
- * stopping, or while it remembers a sloppy put of the key. `until_us` is by the clock of
- * toystore_now_ns(). */
+/* Finds this node's lease on `key` or on its parent's listing, like lease_report_find(). Returns
+ * false once the node is stopping, or while it remembers its own sloppy-quorum put of the key.
+ * ret->until_us is by the clock of toystore_now_ns(). */
 bool lease_hook_find(const struct driver *driver, struct slice key, struct entry_lease *ret);
 
 #endif

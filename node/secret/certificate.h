@@ -46,7 +46,8 @@ bool authorities_write(FILE *file, const struct secrets *secrets);
 
 /* Returns the authority that issued a certificate. The certificate must already be verified. */
 enum authority_kind certificate_kind(const X509 *certificate);
-/* Returns the name of the certificate's scope. The caller frees the string. */
+/* Returns the name of the access scope to which a client certificate is limited, or "". The caller
+ * frees the string. */
 char *certificate_scope(const X509 *certificate);
 
 #endif

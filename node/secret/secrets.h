@@ -27,9 +27,11 @@ int secret_new(char *ret, size_t size);
 /* Derives the password for HTTP requests from the secret. Returns it, for the caller to free, or
  * NULL on failure. */
 char *secret_password(const char *secret);
-/* These derive the secret for limited scopes (rules/access_scope.h), and from it the password for
- * one scope name. Both return a string that the caller frees, or NULL on failure. */
+/* Derives from the cluster secret the secret for clients with limited access
+ * (rules/access_scope.h). Returns a string that the caller frees, or NULL on failure. */
 char *secret_of_rights(const char *secret);
+/* Derives from secret_of_rights() the password for the access scope `name`. Returns a string that
+ * the caller frees, or NULL on failure. */
 char *scope_password(const char *secret_of_rights, struct slice name);
 /* Derives a key of `size` bytes for one purpose with HKDF. The key reveals nothing about other keys
  * or the secret. `salt` may be empty. */

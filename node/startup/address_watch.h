@@ -9,7 +9,8 @@
 #include "startup/host.h"
 
 struct host_watch {
-    /* The caller sets the next five fields, which must stay valid until host_watch_stop(). */
+    /* The node's configuration. The caller sets this and the next four fields, which must stay
+     * valid until host_watch_stop(). */
     const struct toystore_config *config;
     const struct options_more *more;
     const char *address; /* the address that the node currently advertises */

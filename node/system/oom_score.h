@@ -12,7 +12,7 @@
  * even a process that leaks could be killed. */
 enum { OOM_SCORE_PROTECTED = -900 };
 
-/* These read and write oom_score_adj, and return false if they cannot. */
+/* These read and write /proc/`process`/oom_score_adj, and return false if they cannot. */
 bool oom_score_read(const char *process, int *ret_score);
 bool oom_score_write(const char *process, int score);
 /* Lowers the process's oom_score_adj, if the caller is root and the value is still the default. */

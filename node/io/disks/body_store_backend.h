@@ -19,7 +19,9 @@ struct bodies_host {
     void (*want_sync)(void *arg); /* requests a sync of the store within a second */
     /* Called when bodies have become missing, or a disk has changed its state. */
     void (*changed)(void *arg);
-    void (*reclaimed)(void *arg); /* called when the result of packs_purged() may have changed */
+    /* Called when freed bodies may have been erased, so that packs_purged() may have a new
+     * result. */
+    void (*reclaimed)(void *arg);
     void *arg;
     struct readers *readers; /* threads that read the index; NULL: the event loop reads it */
 };
@@ -30,16 +32,17 @@ struct bodies_ops {
     /* Carries out a body store request (ACTION_BODY). The answer may come before this returns. */
     void (*request)(struct bodies *bodies, const struct action *action);
     /* Writes `writes` to the store, and applies the body `changes` in the same batch. Consumes the
-     * tickets of their staged bodies. */
+     * tickets (ids) of the bodies that were written ahead for these changes. */
     int (*write)(struct bodies *bodies, const struct toystore_write *writes, size_t count,
                  const struct body_change *changes, size_t change_count);
     /* Whether the key has a body, or is listed as missing. True if that cannot be read. This and
      * `measure` only read the store, so they may be part of an attempt (io/store/reader_threads.h).
      */
     bool (*knows)(struct bodies *bodies, struct slice key);
-    /* Sets the bytes and pools of the key's body. -ENOENT if the store has nothing for the key.
-     * If the space returns only when a whole group of bodies is freed, *ret is that of the group,
-     * with the number of its bodies as `keys`, and *ret_group gets a name that is no key. */
+    /* Sets *ret to the bytes that the key's body takes, and the space pools that freeing it helps.
+     * -ENOENT if the store has nothing for the key. If the space returns only when a whole group of
+     * bodies, such as a pack, is freed, *ret describes the group, with the number of its bodies as
+     * `keys`, and *ret_group gets an id for it that is no key. */
     int (*measure)(struct bodies *bodies, struct slice key, struct body_usage *ret,
                    struct blob **ret_group);
     void (*report)(struct bodies *bodies, struct body_report *ret);
@@ -88,13 +91,14 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
  * request, and before each tick. */
 void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve);
 /* Sets whether the other members confirm that the body index is current; call it before each tick.
- * Until the first call, the gaps that a crash has left in packs are not freed. */
+ * Until the first call, the unindexed ranges that a crash has left in packs are not freed. */
 void packs_set_standing(struct bodies *bodies, enum index_standing standing);
 /* Returns true if bodies that the index does not list are being kept for a recovery from other
  * members. */
 bool packs_await_recovery(struct bodies *bodies);
-/* While `is_lossy`, keeps unindexed bodies even after a recovery: it may have missed their heads,
- * and a newer data directory may be put back. Call it before packs_set_standing(). */
+/* While `is_lossy`, keeps unindexed bodies even after a recovery: that may have missed their
+ * chunks' records, and a newer data directory may be put back. Call it before
+ * packs_set_standing(). */
 void packs_set_recovery_lossy(struct bodies *bodies, bool is_lossy);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);
@@ -108,9 +112,9 @@ void packs_read_before_write(struct bodies *bodies, const struct body_change *ch
  * each sync, and pass its result to packs_synced() if the sync succeeds. */
 uint64_t packs_sync_begins(struct bodies *bodies);
 void packs_synced(struct bodies *bodies, uint64_t generation);
-/* Returns true while the sync `generation` must not be acknowledged to the writer of a body, since
- * its disk could not yet prove that an earlier image of the index is old. This ends when the disk
- * has fsynced its serial, fails or stalls. */
+/* Returns true while the store sync number `generation` must not be acknowledged to the writer of a
+ * body, because the body's disk has not yet fsynced its commit counter (SERIAL), and so could not
+ * reveal a rollback of the index. The wait also ends if the disk fails or stalls. */
 bool packs_serials_lag(struct bodies *bodies, uint64_t generation);
 /* Checks whether the bodies freed before the sync `generation` (from packs_sync_begins()) are
  * erased from the disks. Returns 0 if so, -EAGAIN if not yet, -EINPROGRESS while the index may be
@@ -120,8 +124,8 @@ int packs_purged(struct bodies *bodies, uint64_t generation);
 /* Replaces *size and *free, the size and free space of the data directory, with the totals over the
  * node's usable disks. A file system that several disks share counts once. */
 void packs_space(struct bodies *bodies, uint64_t *size, uint64_t *free);
-/* Fills in the pools of `report`, given the space of the data directory. Bodies that are freed and
- * not yet punched count as free space. */
+/* Fills in the space pools of `report`, given `metadata`, the space of the data directory. Bodies
+ * that are freed and not yet punched count as free space. */
 void packs_pools(struct bodies *bodies, struct pool_space metadata, struct body_report *report);
 /* Blocks until all bodies are fsynced, or their disks have failed or hang. */
 void packs_flush(struct bodies *bodies);

@@ -47,7 +47,7 @@ struct disk_check {
     /* Locked descriptor of the directory, if an offline disk was CHECKED_OURS; otherwise -1. */
     int fd;
     struct disk_label found;
-    uint64_t serial; /* number in an offline disk's SERIAL file; 0: missing or unreadable */
+    uint64_t serial; /* commit counter in an offline disk's SERIAL file; 0: missing or unreadable */
     bool has_packs;  /* true if the offline disk has a directory of pack files */
     bool renewed;    /* true if the directory had a file named NEW, which declares a new disk */
     bool can_read_cached, cannot_punch;
@@ -55,7 +55,8 @@ struct disk_check {
     bool frees_whole_extents;
     bool has_tried; /* true if a trial write was made; `trial_status` is its result */
     int trial_status;
-    /* Identify the directory; `device` is equal for directories that share their space. */
+    /* The directory's device and inode; `device` is equal for directories that share their
+     * space. */
     uint64_t device, inode;
     struct disk_space space;
 };

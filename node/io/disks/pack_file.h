@@ -71,8 +71,8 @@ int pack_read_body(const struct pack_name *name, int fd, uint32_t offset, struct
  * An error means only that this was not possible; pack_read_body() may still succeed. */
 int pack_read_cached(const struct pack_name *name, uint32_t offset, struct slice key,
                      struct blob *body);
-/* Like pack_read_body() and pack_read_cached(), but these fill `part` with the bytes from the
- * offset `at` on, and verify nothing. */
+/* These fill `part` with a pack file's bytes from the offset `at` on, and verify nothing. Otherwise
+ * they are like pack_read_body() and pack_read_cached(). */
 int pack_read_part(int fd, off_t at, struct blob *part);
 int pack_read_part_cached(const struct pack_name *name, off_t at, struct blob *part);
 /* Whether pack_read_cached() is certain not to block on the file system of this file. */

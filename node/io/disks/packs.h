@@ -32,10 +32,11 @@ void packs_report(struct bodies *bodies, struct body_report *ret);
 /* Returns the space of the disk's file system, less the reserve. */
 struct pool_space disk_space_usable(const struct disk *disk);
 /* These return the bytes that background work may write to one disk, or to all but `except`, before
- * snapshots would expire early. Negative: they are beyond that point. */
+ * snapshots would expire early. Negative if the free space is already below that point. */
 int64_t disk_headroom(const struct disk *disk);
 int64_t packs_headroom(const struct packs *packs, const struct disk *except);
-/* Returns the bytes that background work may write to all disks but `except` with history off. */
+/* Returns the bytes that background work may write to all disks but `except` if snapshots are
+ * off. */
 int64_t packs_background_space(const struct packs *packs, const struct disk *except);
 /* Returns the bytes that draining the disk adds to the file systems of the others. */
 uint64_t disk_bytes_to_move(const struct disk *disk);
@@ -85,8 +86,8 @@ struct index_update {
     struct map latest; /* key -> struct place: each body's location after the changes so far */
 };
 
-/* These read and write an index row of `kind` that maps a key to its body's location. PLACE_NONE
- * stands for no row. */
+/* These read and write an index row of `kind` (enum index_row) that maps a key to its body's
+ * location. PLACE_NONE stands for no row. */
 int place_read(struct packs *packs, uint8_t kind, struct slice key, struct place *ret);
 void place_row(struct batch *rows, uint8_t kind, struct slice key, const struct place *place);
 int body_find(struct packs *packs, struct slice key, struct place *ret);
@@ -138,41 +139,48 @@ int index_rebuild(struct packs *packs, bool is_witness);
 
 /* ---- packs_rollback_counter.c ---- */
 
-/* Reads a disk's serial from the index. If the row is missing or unreadable, a disk that has had a
- * body counts as ahead of the result. */
+/* Reads a disk's serial, the counter that reveals a rolled-back index, from the index. If the row
+ * is missing or unreadable, the result is below the serial of any disk that has had a body. */
 uint64_t serial_stored(struct packs *packs, uint32_t number);
-/* Compares the index with a disk that has come online. `on_disk` is its serial, or 0. */
+/* Checks whether the index is older than a disk that has come online, by comparing their serials
+ * (commit counters). `on_disk` is the number in the disk's SERIAL file, or 0. */
 void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs);
 void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial);
-/* A commit that adds bodies to the disk stores serial_next() as the disk's serial, and calls
- * serial_committed() if it succeeds. */
+/* Returns the serial (commit counter) to store for the disk in a commit that adds bodies to it.
+ * Call serial_committed() if the commit succeeds. */
 uint64_t serial_next(const struct disk *disk);
 void serial_committed(struct disk *disk);
 /* Notes that a writer waits for a body on the disk to be durable; see packs_serials_lag(). Call
  * it once the body is committed. */
 void serial_await(struct disk *disk);
-/* Writes the disk's last durable serial from the index to its SERIAL file, if that is due. */
+/* Writes the disk's last durable serial (commit counter) from the index to its SERIAL file, if that
+ * is due. */
 void serial_advance(struct disk *disk);
 
 /* ---- packs_rollback.c ---- */
 
-int rollback_load(struct packs *packs); /* call it after tables_load() */
+/* Loads the stored state of a suspected rollback of the index; call it after tables_load(). */
+int rollback_load(struct packs *packs);
 void rollback_row(struct batch *rows, const struct packs *packs);
-/* Writes the rollback state and all disks' serials to the index. rollback_advance() repeats a
- * failed write. */
+/* Writes to the index whether it is suspected to be rolled back, and all disks' serials (commit
+ * counters). rollback_advance() repeats a failed write. */
 void rollback_save(struct packs *packs);
 /* Records that the index may be older than the disks: stops freeing space in older packs, and
- * schedules their search for unindexed bodies. ROLLBACK_POSSIBLE replaces no other open state. */
+ * schedules their search for unindexed bodies. A `state` of ROLLBACK_POSSIBLE does not replace that
+ * of a rollback still being handled. */
 void rollback_suspect(struct packs *packs, enum rollback_state state);
 void rollback_advance(struct packs *packs);
-/* Reports a rollback of the index in ret->keeps_unknown and ret->has_lost_writes. */
+/* Reports the effects of an index that is older than the disks: whether unindexed bodies are kept
+ * (ret->keeps_unknown), and whether a data loss must be recorded (ret->has_lost_writes). */
 void rollback_report(struct packs *packs, struct body_report *ret);
-/* Stops setting body_report.has_lost_writes once a report has included it. The core has stored the
- * loss by then. */
+/* Stops reporting the data loss from a rolled-back index (body_report.has_lost_writes) once a
+ * report has included it. The core has stored the loss by then. */
 void rollback_end_notice(struct packs *packs);
-/* Whether a read has probably failed only because a newer index has freed or moved the body. */
+/* Whether a read has probably failed only because the index was rolled back, and its lost newer
+ * version had freed or moved the body. */
 bool rollback_explains(const struct pack *pack, int status);
-/* Records an unindexed body that was found at `place`, so that a recovery can attach it later. */
+/* Records an unindexed body that was found at `place`, so that a recovery can add it to the index
+ * later. */
 void unknown_add(struct index_update *update, struct slice key, const struct place *place);
 /* Returns the location that unknown_add() has recorded for the key, and removes that row. Returns
  * PLACE_MISSING if there is none. */
@@ -202,8 +210,8 @@ void stages_dispatch(struct packs *packs);
 /* Requeues the pending writes of a stalled disk with stage_again(), if another disk can take
  * them. */
 void stages_evade(struct disk *disk);
-/* Consumes the ticket of a staged body, and returns the body's location. Its state is PLACE_BAD if
- * the write may have been lost since. */
+/* Consumes `ticket`, the id of a body that is written but not yet committed, and returns the body's
+ * location. Its state is PLACE_BAD if the write may have been lost since. */
 struct place ticket_take(struct packs *packs, uint64_t ticket);
 void ticket_discard(struct packs *packs, uint64_t ticket);
 int packs_write(struct bodies *bodies, const struct toystore_write *writes, size_t count,
@@ -249,25 +257,28 @@ void confirm_begin(struct request *request, struct disk *disk);
  * are confirmed only by reading them. */
 void pack_doubt(struct pack *pack, enum pack_doubt doubt);
 void pack_trust(struct pack *pack);
-/* These capture the pack's expected stamp (inode, size, ctime) for a job that only examines its
- * file, or for one that changes it. Call the second before the job is counted in `writes` or
- * `tidying`. */
+/* Captures the pack file's expected inode, size and ctime, for a job that only examines the
+ * file. */
 struct pack_watch pack_watch(const struct pack *pack);
+/* Like pack_watch(), for a job that changes the file. Call it before the job is counted in `writes`
+ * or `tidying`. */
 struct pack_watch pack_watch_change(struct pack *pack);
-/* Whether the pack file's observed stamp, watch->before, is the expected one. Any thread may call
- * it. */
+/* Whether the pack file's observed inode, size and ctime (watch->before) are the expected ones. Any
+ * thread may call this. */
 bool pack_watch_matches(const struct pack_watch *watch);
-/* These end a job that began with pack_watch() or pack_watch_change(). They call pack_doubt() if
- * the file has changed outside the node. The second also records watch->after as the pack's stamp.
- * stages_dispatch() must follow. */
+/* Ends a job that began with pack_watch(): calls pack_doubt() if the pack file was changed outside
+ * the node. stages_dispatch() must follow. */
 void pack_compare(struct pack *pack, const struct pack_watch *watch);
+/* Like pack_compare(), after pack_watch_change(). Also records watch->after as the pack's stamp. */
 void pack_changed(struct pack *pack, const struct pack_watch *watch);
 /* Compares the inode, size and ctime of a pack on an online disk with the recorded ones, if that is
  * possible without blocking. Returns true if it was, and the pack is not in doubt. */
 bool pack_compare_cached(struct pack *pack);
-/* Makes all packs of a disk that has come online count as unverified until they are compared. */
+/* Makes all packs of a disk that has come online count as unverified until their inode, size and
+ * ctime are compared with the recorded ones. */
 void revalidation_restart(struct disk *disk);
-/* Starts a job that checks the disk's next pack files for outside changes, by their stamps. */
+/* Starts a job that checks the disk's next pack files for outside changes, by their inode, size and
+ * ctime. */
 void revalidation_patrol(struct disk *disk);
 void revalidation_advance(struct disk *disk);
 /* Reports the disk's changed pack files in ret->outdated, ret->unverified and ret->has_changed. */
@@ -294,8 +305,8 @@ void sync_advance(struct disk *disk);
 void pack_free_range(struct pack *pack, struct pack_range range);
 void pack_want_sweep(struct pack *pack);
 void pack_want_tidy(struct pack *pack);
-/* Whether the pack's gaps must not be punched, nor its file unlinked, because it may hold bodies
- * that the index lacks. */
+/* Whether the pack's gaps (ranges without an indexed body) must not be punched, nor its file
+ * unlinked, because it may hold bodies that the index lacks. */
 bool pack_is_kept(const struct pack *pack);
 /* Schedules the freeing of space in the disk's packs that pack_is_kept() no longer protects. */
 void tidy_release(struct disk *disk);

@@ -65,7 +65,8 @@ static inline bool place_same(const struct place *a, const struct place *b)
 struct shared_fd {
     struct job job;
     unsigned refs;
-    /* -1 for a pack that is not created yet, or a directory that is only read by its path. */
+    /* Descriptor of a pack file or a disk's directory; -1 for a pack that is not created yet, or a
+     * directory that is only read by its path. */
     int fd;
     char path[];
 };
@@ -112,40 +113,45 @@ struct pack {
     uint64_t bytes;
     /* File offsets up to which data is fsynced, written, and allocated. */
     uint32_t synced, written, end;
-    /* Offset that the last flush must fsync: `written` when it began. */
+    /* File offset up to which the latest BODY_FLUSH request needs an fsync: `written` when that
+     * request began. */
     uint32_t flush_upto;
     uint32_t verify_from;
     bool lost_writes; /* true if writes beyond `synced` may have been lost since the node started */
     bool is_own;      /* true if this process created the file, so the index knows all of it */
-    /* True if the file may extend beyond what the index knows, and its gaps have not been punched
-     * since. */
+    /* True if the file may extend beyond what the index knows, and its unindexed ranges have not
+     * been punched since. */
     bool has_tail;
     /* True if gaps between indexed bodies may hold bodies that the index has lost. */
     bool must_search;
-    /* True if all gaps must be punched, as they may hold data that `freed` does not list. */
+    /* True if all ranges without an indexed body must be punched, as they may hold data that
+     * `freed` does not list. */
     bool must_sweep;
-    bool tidying; /* true while a job of packs_space_reclaim.c punches, searches or unlinks the file
-                   */
+    /* True while a job of packs_space_reclaim.c punches, searches or unlinks the file. */
+    bool tidying;
     uint64_t sweep_generation, unsynced_since_ms;
-    /* Numbers of staged but uncommitted bodies, of running writes, and of running fsyncs and
+    /* Numbers of written but uncommitted bodies, of running writes, and of running fsyncs and
      * read-backs. */
     unsigned tickets, writes, jobs;
     struct shared_fd *file; /* the file's descriptor, while the pack is open or sealed */
     struct freed_range *freed;
     size_t freed_count, freed_capacity;
-    struct list waiting; /* requests that wait for an fsync or the verification */
-    /* Links in the disk's lists of the same names; `untidy` is also the link in disk->kept. */
+    /* Requests that wait for an fsync of the pack, or for the read-back of its unsynced bodies. */
+    struct list waiting;
+    /* Links in the disk's lists of packs that are not yet stable, await space reclamation, and may
+     * have changed. `untidy` is also the link in disk->kept. */
     struct list unstable, untidy, doubted;
 
     struct pack_stamp stamp; /* inode, size and ctime after the node's last change of the file */
     unsigned changes;        /* counts the writes and punches that have begun */
-    unsigned adoptions;      /* how often a revalidation has replaced `stamp` with the file's own */
+    /* How often a recheck of the file has accepted its actual inode, size and ctime as `stamp`. */
+    unsigned adoptions;
     /* True if the file was compared with `stamp` since the disk came online. */
     bool is_compared;
     enum pack_doubt doubt;
     struct {
         enum { REVALIDATION_WAITING, REVALIDATION_STAMPING, REVALIDATION_READING } state;
-        uint32_t next; /* file offset at which the read-back continues */
+        uint32_t next; /* file offset at which the read-back of a possibly changed pack continues */
         uint64_t since_ms;
         bool skims;
     } revalidation;
@@ -162,7 +168,7 @@ struct scrub {
     uint64_t read_began_ms;
     /* Time in this tick for which scrub reads have competed with other requests. */
     uint64_t contended_ms;
-    unsigned pass; /* changes whenever the scrub's position is reset */
+    unsigned pass; /* id of the current scrub pass; changes whenever the position is reset */
     bool asked;
 };
 
@@ -178,15 +184,17 @@ struct drain {
 /* The stages of a disk's serial number, from the index to the disk's file; see
  * packs_rollback_counter.c. */
 struct disk_serial {
-    /* The serial in the index: as committed, as covered by the running sync, and as durable. */
+    /* The disk's commit counter (serial) in the index: as committed, as covered by the running
+     * sync, and as durable. */
     uint64_t committed, syncing, durable;
-    /* The serial in the disk's SERIAL file: as written, and as fsynced; 0: the file is missing. */
+    /* The commit counter (serial) in the disk's SERIAL file: as written, and as fsynced; 0: the
+     * file is missing. */
     uint64_t written, synced;
     uint64_t next_sync_ms, retry_ms;
-    /* Numbers of the oldest and newest store sync whose commits wait for the SERIAL file; 0:
-     * none. */
+    /* Numbers of the oldest and newest store sync whose commits wait for an fsync of the disk's
+     * SERIAL file; 0: none. */
     uint64_t first_awaited, last_awaited;
-    bool has_grown; /* true if the serial was raised since the disk came online */
+    bool has_grown; /* true if the disk's commit counter was raised since the disk came online */
 };
 
 /* The stages of handling an index that is older than the disks (packs_rollback.c). The values are
@@ -246,8 +254,10 @@ struct disk {
     bool must_list;        /* true if the directory may hold packs that the index does not know */
     bool paused;           /* true if background work has failed, and resumes at the next tick */
     int tidy_error;
-    struct attempt tidy_reads; /* non-blocking index reads that find the gaps of a pack */
-    uint64_t tidy_generation;  /* oldest freed_range.generation of the ranges being punched */
+    struct attempt tidy_reads; /* non-blocking index reads that find a pack's unused ranges */
+    /* Number of the store sync that made durable the oldest freeing of a range being punched; 0
+     * while all of a pack's unindexed ranges are processed. */
+    uint64_t tidy_generation;
     size_t tickets;
     bool can_read_cached, cannot_punch, frees_whole_extents, writes_slowly;
     struct write_health write_health;
@@ -269,15 +279,16 @@ struct disk {
     size_t pack_count, pack_capacity;
     uint32_t next_pack;
     struct pack *open;
-    /* Packs that are not PACK_STABLE, that wait for packs_space_reclaim.c, and that pack_is_kept()
-     * protects. */
+    /* Lists of the packs that, respectively, are not PACK_STABLE, await space reclamation, and must
+     * not be reclaimed because they may hold unindexed bodies (pack_is_kept()). */
     struct list unstable, untidy, kept;
     struct list doubted; /* packs whose files may have changed, the latest first */
     uint64_t bodies, bad, bytes, corrupt, outdated;
     uint64_t revalidated_bytes; /* bytes read back from suspect packs since the node started */
     struct {
         uint32_t below; /* the next check for outside changes covers packs below this number */
-        bool hurries;   /* true in the first round of checks, which does not wait for ticks */
+        /* True in the first round of checks for outside changes, which does not wait for ticks. */
+        bool hurries;
     } patrol;
     struct scrub scrub;
     struct drain drain;
@@ -337,7 +348,8 @@ struct packs {
     struct disk *disks[DISKS_MAX]; /* all disks; the first is the data directory (DATA_DISK) */
     size_t disk_count;
     struct disk_label label; /* template for this node's DISK files, without a disk number */
-    bool quarantine;         /* true if a quarantine directory (aside-DATE) exists */
+    /* True if a quarantine directory (aside-DATE) exists, as after a database repair. */
+    bool quarantine;
     /* True if snapshots were off at the last BODY_DRAIN, so drains need not leave space for
      * them. */
     bool history_is_off;
@@ -348,17 +360,24 @@ struct packs {
     enum index_standing standing;
     struct {
         enum rollback_state state;
-        bool unsaved;   /* true if the rollback state or a disk's serial has yet to be stored */
-        bool has_found; /* true if an unindexed body was found in a pack with `has_tail` */
-        /* True if a disk or a member has proven the rollback, in this run or an earlier one. */
+        /* True if the state of an index rollback, or a disk's commit counter, has yet to be
+         * stored. */
+        bool unsaved;
+        /* True if an unindexed body was found in a pack that may extend beyond what the index knows
+         * (`has_tail`). */
+        bool has_found;
+        /* True if a disk or a cluster member has proven that the index was rolled back, in this run
+         * or an earlier one. */
         bool is_certain;
         /* Whether the core has yet to be notified of a data loss to record. */
         enum { NOTICE_NOT_DUE, NOTICE_DUE, NOTICE_SHOWN } loss_notice;
-        bool is_reported; /* true if a member has reported the rollback to this process */
-        /* True if the recovery may have missed heads, so unindexed bodies stay; see
-         * packs_set_recovery_lossy(). */
+        /* True if a cluster member has reported to this process that the index was rolled back. */
+        bool is_reported;
+        /* True if the recovery from other members may have missed chunk records, so unindexed
+         * bodies stay; see packs_set_recovery_lossy(). */
         bool is_lossy;
-        /* non-blocking reads of the ROW_UNKNOWN rows that are to be removed. */
+        /* Non-blocking reads of the rows about unindexed bodies (ROW_UNKNOWN), to remove those
+         * rows. */
         struct attempt reads;
     } rollback;
     struct mount_notes mounts;
@@ -370,7 +389,7 @@ struct packs {
     uint64_t generation, durable;
     uint64_t missing; /* rows in the list of missing bodies */
     uint64_t scrubbed, replaced, adopted, last_ticket;
-    struct map tickets;   /* ticket -> struct staged */
+    struct map tickets;   /* id (ticket) of a written but uncommitted body -> struct staged */
     struct list listings; /* BODY_LIST_MISSING requests that wait for a search of the disks */
     struct list lookups;  /* loads and checks that wait for their row of the index */
     struct list stages[JOB_PRIORITIES];

@@ -9,21 +9,24 @@
 #include "base/buf.h"
 #include "io/recovery/repair_progress.h"
 
-/* Scans all records and indexes of the store, and repairs the entries that disagree. It goes on
- * from the file `checkpoint`, unless that is NULL, and does nothing once that says that it is done.
+/* Scans all records and indexes of the store, and repairs the entries that disagree. Resumes from
+ * the file `checkpoint` (may be NULL), and does nothing if that file records a finished scan.
  * Returns 0 or the store's error. */
 int reindex(struct toystore_store *store, const char *checkpoint, struct repair_progress *progress);
 
-/* These repair the index entries of one key. The first recreates a record's token and listing entry
- * if they are lost. The second is for a key with a token: it returns 1 if the record was lost, and
- * is now marked as corrupt. */
+/* Recreates a record's entries in the token (hash tree) index and the listing index, if they are
+ * lost. */
 int reindex_record(struct toystore_store *store, struct slice key);
+/* Repairs the entries of a key that the token index has. Returns 1 if its record was lost, and is
+ * now marked as corrupt. */
 int reindex_token(struct toystore_store *store, struct slice key);
 
 /* The position of a running rebuild of the listing index. */
 struct reindex_names {
     struct buf from; /* the next key to reindex; the caller frees it */
-    bool by_tokens;  /* true to walk the token index, because some records cannot be scanned */
+    /* True to take the keys from the token (hash tree) index, because some records cannot be
+     * scanned. */
+    bool by_tokens;
 };
 /* Rebuilds the listing index entries of the next few keys. Returns 1 if more remain, 0 when the
  * index is complete, or the store's error, after which the next call retries the same keys. */

@@ -35,8 +35,8 @@ struct salvage_plan {
         SCOPE_REBUILT /* like SCOPE_ALL, but copied from a database with a rebuilt MANIFEST */
     } scope;
     uint32_t at;
-    struct bound cursor; /* position of the stage: all lower keys are done */
-    uint64_t done_bytes; /* bytes of keys and values processed in this stage */
+    struct bound cursor; /* position of the repair's current `stage`: all lower keys are done */
+    uint64_t done_bytes; /* bytes of keys and values processed in the repair's current `stage` */
     uint32_t range_count, hole_count;
     struct key_range ranges[RANGES_MAX];
     /* Key ranges that cover all records that the copy has skipped at corrupt blocks. */
@@ -48,7 +48,8 @@ struct salvage {
     char work[PATH_MAX]; /* path of a copy of the corrupt database, with its log repaired */
     char made[PATH_MAX]; /* path of the new, repaired database */
     char checkpoint[PATH_MAX];
-    /* Path of a marker file in `made`, which exists if that is the database that `plan` fills. */
+    /* Path of a marker file in the new database `made`. It exists if the saved `plan` belongs to
+     * that database. */
     char planned[PATH_MAX];
     struct salvage_plan plan;
     char *error;

@@ -46,17 +46,18 @@ struct fetch {
      * fetch. */
     struct fetch_set *set;
     struct fetch *next_in_set, *next_in_table;
-    /* One byte for the column family, then the key, the range's first key, or the value file's
-     * reference. */
+    /* What to read: one byte for the column family, then the key, the range's first key, or the
+     * value file's reference. */
     struct blob *name;
     bool is_current; /* true while the fetch is valid, and in the store's fetch_table */
     bool is_finished;
-    /* True once the thread has begun; it reads earlier writes itself, so they need not be
-     * tracked. */
+    /* True once the worker thread has begun to read. Its result includes all earlier writes, so
+     * those need not be tracked. */
     atomic_bool has_started;
 
-    /* The next five fields are for FETCH_RANGE. A FETCH_AHEAD uses only page.rows. */
-    struct store_page page; /* bounds of the scan; its slices point into `name` and `end` */
+    /* The bounds of the scan; its slices point into `name` and `end`. This and the next four fields
+     * are for FETCH_RANGE. A FETCH_AHEAD uses only page.rows. */
+    struct store_page page;
     struct blob *end;
     /* Keys in the range that were written since the fetch began, as struct slice. */
     struct buf written;
@@ -67,7 +68,8 @@ struct fetch {
      * must not use it. */
     char *directory;
 
-    /* The remaining fields are results, which belong to the thread until the fetch is finished. */
+    /* 0 or the read's negative errno. This and the remaining fields are results, which belong to
+     * the thread until the fetch is finished. */
     int status;
     unsigned epoch;     /* rocks_epoch() at the read; the result is stale once that changes */
     struct blob *value; /* a row's value with its tag byte, or a value file's content */
@@ -81,7 +83,7 @@ struct fetch {
 struct fetch_table {
     /* Set that collects the cache misses of the running reads; NULL: reads block on the disk. */
     struct fetch_set *set;
-    struct map rows; /* name -> the first fetch of that row or file */
+    struct map rows; /* fetch.name -> the first fetch of that row or file */
     struct fetch *ranges;
     struct buf name;
     unsigned cold_reads; /* consecutive requests whose first record read missed the caches */
@@ -108,11 +110,12 @@ enum { FAMILY_OF_VALUE_FILES = 0xff }; /* in the name of a FETCH_FILE */
 const struct fetch *fetch_find(struct rocksdb_store *self, size_t family, struct slice key);
 /* Returns the current fetch_set's finished read of a range with the bounds of `page`, or NULL. */
 struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_page *page);
-/* Both queue a read for a worker thread in the current fetch_set, and return -EWOULDBLOCK. */
+/* These queue the read of a row or a range for a worker thread, in the current fetch_set, and
+ * return -EWOULDBLOCK. */
 int fetch_row(struct rocksdb_store *self, size_t family, struct slice key);
 int fetch_range(struct rocksdb_store *self, const struct store_page *page);
-/* Returns true for a request's first record read, unless it precedes a commit and so is cached.
- * The next two functions are only for such reads. */
+/* Returns true if a read of `family` is a request's first read of a record. False if a commit
+ * follows (`keeps_hits`), whose record is cached. Call the next two functions only if true. */
 bool fetch_begins_record_read(const struct fetch_table *table, size_t family);
 /* Returns true if the read should go straight to a thread, because recent ones have missed the
  * caches, and a miss costs half as much as the fetch. */

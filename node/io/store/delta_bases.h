@@ -18,9 +18,10 @@ enum { DELTA_CHAIN_MAX = 16, DELTA_BASES_SLOTS = 1 << 15 };
 struct delta_bases {
     /* Numbers of the last written and the last durable batch. */
     _Atomic uint64_t written, synced;
-    /* Per hash slot: last batch that wrote one of its keys. */
+    /* By hash of the key: number of the last write batch that wrote such a key. */
     uint64_t last_batch[DELTA_BASES_SLOTS];
-    uint8_t chain[DELTA_BASES_SLOTS]; /* per hash slot: deltas since the last whole value */
+    /* By hash of the key: deltas stored since the last whole value. */
+    uint8_t chain[DELTA_BASES_SLOTS];
 };
 
 /* Returns true if the key's stored record is durable, and its chain has room for another delta. */
@@ -33,7 +34,7 @@ void delta_bases_end_batch(struct delta_bases *bases);
 /* Returns the number of the last written batch. Call it before a sync of the database, and pass the
  * result to delta_bases_synced(). */
 uint64_t delta_bases_sync_begin(const struct delta_bases *bases);
-/* Records that the batches up to `mark` are durable. */
+/* Records that the write batches up to the number `mark` are durable. */
 void delta_bases_synced(struct delta_bases *bases, uint64_t mark);
 
 #endif

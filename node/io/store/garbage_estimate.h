@@ -16,9 +16,8 @@ struct garbage {
     struct blob **keys;      /* a uniform sample of the keys whose values were replaced */
     size_t key_count;
     uint64_t writes, halvings; /* of the `writes` so far, one in 2^halvings is sampled */
-    uint64_t postponed_ms,
-        /* When the compaction was first postponed, and `freed_bytes` at the last postponement. */
-        postponed_bytes;
+    /* When the due compaction was first postponed, and `freed_bytes` at the last postponement. */
+    uint64_t postponed_ms, postponed_bytes;
     struct {
         uint32_t hash, size;
     } reads[GARBAGE_READS]; /* recent reads: a write then knows the old size without a lookup */
