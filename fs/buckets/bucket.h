@@ -43,8 +43,8 @@ void bucket_announce_aside(const char *path, const char *new_path);
 
 /* Reads an S3 bucket's settings; *ret borrows bucket->settings. Returns 0 or a negative errno. */
 int bucket_read_settings(struct bucket *bucket, struct bucket_settings *ret);
-/* Returns true if the bucket is known to have no record of settings. That record is never deleted,
- * so it is lost, or about to be put for the first time. */
+/* Returns true if the bucket is known to have no record of settings. Such a record is never
+ * deleted, so a missing one is either lost, or about to be written for the first time. */
 bool bucket_lacks_settings(struct bucket *bucket);
 /* Callback of a request for bucket settings: completes bucket->call. Its `arg` is the bucket. */
 bucket_settings_done_fn bucket_on_settings;
@@ -53,8 +53,8 @@ bucket_settings_done_fn bucket_on_settings;
  * caller frees, or to NULL after the last one; the iteration then starts over. */
 int bucket_next_key(struct bucket *bucket, char **ret_key);
 /* Reads the version list of the S3 object `key`; returns 0 or a negative errno. Versions with lost
- * data are SAVED_UNREADABLE, the others SAVED_ELSEWHERE. *ret_file, unless NULL, gets the version
- * of the file at the key's path. The caller frees *ret whatever the result. */
+ * data are SAVED_UNREADABLE, the others SAVED_ELSEWHERE. *ret_file, unless NULL, gets the store's
+ * version (op id) of the file at the key's path. The caller frees *ret whatever the result. */
 int bucket_read_key(struct bucket *bucket, const char *key, struct saved_key *ret,
                     struct toystore_op *ret_file);
 
@@ -75,7 +75,8 @@ struct key_read {
 /* Starts to read the version list of the S3 object `key`. `key` must stay valid, and *ret must not
  * move, until key_read_finish(). */
 void key_read_start(struct key_read *ret, struct bucket *bucket, const char *key);
-/* Returns true if the key has so many versions that only key_read_finish() will read them. */
+/* Waits for the first read of the S3 object's version list. Returns true if the list is too long
+ * for that read, so that key_read_finish() must read it. */
 bool key_read_is_long(struct key_read *read);
 /* Waits until the object's version list is read, and fills *ret like bucket_read_key(), except that
  * *ret does not say which version the file at the key's path is a copy of. */

@@ -21,7 +21,8 @@ struct import {
     struct bucket bucket; /* the target bucket; its vfs uses strict quorums and durable writes */
     struct import_outcome *outcome;
     bool knows_time;
-    int64_t now_ns;      /* the cluster's trusted time, read when an object lock is first checked */
+    /* The cluster's time by which object locks expire; read when a lock is first checked. */
+    int64_t now_ns;
     size_t queued_count; /* number of object versions queued by key_import_queue(), over all keys */
     uint64_t queued_bytes;
 };
@@ -63,20 +64,23 @@ struct key_import {
     struct key_read read;
     struct saved_key own;
     struct map own_by_id; /* version ID -> struct saved_version, for the target bucket's versions */
-    struct vfs_file *file; /* receives the data of wanted->versions[staged] until it is queued */
+    /* The open file that takes the data of the version being imported, until that is queued. */
+    struct vfs_file *file;
     size_t staged;
     uint64_t staged_size;
-    bool is_opening; /* true until key_import_from_file() has waited for the reply `opened` */
+    /* True from the request to open the object's file until its reply, `opened`, is awaited. */
+    bool is_opening;
     struct reply opened;
 
     struct version_import *queue;
     size_t *queued_at; /* for each entry of `queue`, its index in wanted->versions */
     size_t queue_count, queue_capacity;
-    /* Delete markers at this index of wanted->versions and above have been queued. */
+    /* The S3 delete markers from this index of wanted->versions on have been queued for import. */
     size_t markers_from;
     enum { CALL_NONE, CALL_SEND, CALL_TIE } call; /* the request that is in progress */
     struct reply reply;                           /* the reply to the request in progress */
-    /* True once no other key's file with hard links is being linked to its version. */
+    /* True if the object's file may have hard links when key_import_tie() records which version it
+     * is a copy of. Set once no such request for another hard-linked file is in progress. */
     bool ties_alone;
 };
 
@@ -88,7 +92,8 @@ void key_import_begin(struct key_import *ret, struct import *import,
  * such a key through all steps on its own. */
 bool key_import_is_long(struct key_import *key);
 /* Waits until the versions that the target bucket already has are read into key->own. Returns false
- * after a failure; later steps then do nothing. They call this function themselves. */
+ * after a failure; the later steps of the key's import then do nothing. Each of them calls this
+ * function itself. */
 bool key_import_read(struct key_import *key);
 /* Returns true if the target bucket lacks the data of the source's object version
  * key->wanted->versions[at], and can import it. */
@@ -126,8 +131,9 @@ void key_import_wait(struct key_import *key);
 void key_import_complete(struct key_import *key);
 /* Deletes key->own.versions[at] from the target S3 bucket, unless an object lock protects it. */
 void key_import_remove(struct key_import *key, size_t at);
-/* Links the file at an S3 object's path to the version that it is a copy of in the source bucket,
- * if any. The file must come from that source. Returns false if the target has a newer version. */
+/* Starts to record in the target bucket which version the file at an S3 object's path is a copy of,
+ * if the source bucket names one. The file must have been copied from that source. Returns false if
+ * the target has a newer version. */
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);
 

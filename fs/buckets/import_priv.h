@@ -13,8 +13,8 @@ void key_import_fail_staged(struct key_import *key, const char *why);
 /* Queues the object version whose data was just written. Unlike key_import_queue(), it queues no
  * older delete markers. */
 void key_import_queue_staged(struct key_import *key);
-/* Waits until key_import_tie() has linked the object's file to its version. Retries if the file has
- * changed meanwhile, and counts a failure if it cannot be linked. */
+/* Waits until key_import_tie() has recorded which version the file at an S3 object's path is a copy
+ * of. Retries if the file has changed meanwhile, and counts a failure if that does not succeed. */
 void key_import_finish_tie(struct key_import *key);
 
 #endif

@@ -37,19 +37,21 @@ struct refusal_set {
  * caller checks for errors before it trusts a report. */
 struct refusals {
     struct refusal_set current, reported;
-    /* The hash and message of every refusal that was ever added to `current`. */
+    /* The hash and message of each change refused in this run, even if withdrawn since. */
     struct scratch_buf log;
 };
 
 void refusals_add(struct refusals *refusals, struct refusal refusal);
-/* Forgets a change that a lock has refused, because a later archive no longer asks for it. */
+/* Forgets a change that an object lock has refused, once the restore or mirror no longer needs
+ * it. */
 void refusals_withdraw(struct refusals *refusals, struct refusal refusal);
 
 /* Loads `record`, the hashes of the refused changes that earlier runs have reported. */
 void refusals_recall(struct refusals *refusals, struct slice record);
 bool refusals_have_reported(struct refusals *refusals, struct refusal refusal);
-/* Returns the number of refused changes that no earlier run has reported, and prints the first 20.
- * Appends the hashes of all of them to `record`, unless that is NULL. */
+/* Returns the number of changes that object locks have refused and no earlier run has reported, and
+ * prints the first 20. Appends the hashes of all these new refusals to `record`, unless that is
+ * NULL. */
 size_t refusals_report(struct refusals *refusals, struct buf *record);
 /* Appends to `record` the hash of each change that an object lock has refused in this run. */
 void refusals_record_current(struct refusals *refusals, struct scratch_buf *record);

@@ -22,7 +22,8 @@ enum saved_data {
 };
 
 struct saved_version {
-    /* The version's metadata; `identity` and `place` are not encoded. */
+    /* The version's metadata. Its internal id (`identity`) and the directory of its data file
+     * (`place`) are left out of backups and mirror messages. */
     struct object_version version;
     enum saved_data data;
     uint32_t mode, uid, gid;

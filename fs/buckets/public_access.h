@@ -6,8 +6,8 @@
 #include "client/client.h"
 #include "vfs/vfs.h"
 
-/* Returns the bucket's name if `path` below the directory `top` is a top-level directory of the
- * store, and otherwise NULL. The result is one of the arguments. */
+/* Returns the S3 bucket name if the directory `top`/`path` is at the top level of the store, and
+ * otherwise NULL. The result is one of the arguments. */
 const char *bucket_name_at(const char *top, const char *path);
 /* Returns true for the extended attributes that hold a bucket's ACL and policy. */
 bool bucket_xattr_grants_access(const char *name);

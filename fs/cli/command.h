@@ -81,12 +81,15 @@ const char **command_option_text(struct cli *cli, enum cli_option_id id);
  * is to end with cli->client.exit_status, after printing help, the version or a usage error. */
 const struct command *command_parse(struct cli *cli, int argc, char **argv);
 
-/* Print the overview of all commands, the help of one command, and its usage line (help.c). */
+/* Prints the overview of all commands (help.c). */
 void help_print_all(FILE *out);
+/* Prints the help of one command. */
 void help_print_command(const struct command *command);
+/* Prints the usage line of one command. */
 void help_print_usage(FILE *out, const struct command *command);
-/* Print that the command or option `word` does not exist, and suggest similar valid ones. */
+/* Prints that the command `word` does not exist, and suggests similar valid ones. */
 void help_unknown_command(const char *word);
+/* Prints that the option `word` does not exist, and suggests similar valid ones. */
 void help_unknown_option(const char *word);
 
 #endif

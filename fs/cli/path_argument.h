@@ -15,7 +15,8 @@ struct path_argument {
     char *key;
     char *snapshot; /* the snapshot's NAME if the path is below .toystore/at/NAME; otherwise NULL */
 
-    /* The local path and the mount's cluster and node, if the path leads into a toystore mount. */
+    /* The resolved local path, if it leads into a toystore mount; `identity` then has that mount's
+     * cluster and node. */
     struct local_path local;
     struct mount_identity identity;
     bool selects_node; /* true if the mount's node is used, because --node was not given */
@@ -41,7 +42,8 @@ bool path_argument_resolve_target(struct cli *cli, const struct command *command
                                   const struct path_argument *first, struct path_argument *ret);
 /* For a command whose path is in no mount: selects the node and secret file of this machine's mount
  * (default_mount.h), as if the path led into it. Changes nothing if there is no mount. Fails if a
- * mount does not answer within `timeout_ms`, and then offers `alternative`. */
+ * mount does not answer within `timeout_ms`, and then prints `alternative`, which says how to run
+ * the command without a mount. */
 bool path_argument_use_default_mount(struct cli *cli, const char *alternative, unsigned timeout_ms,
                                      struct path_argument *path);
 /* Returns true if checking the path needs a connection to a node, even for a command that otherwise
@@ -50,9 +52,9 @@ bool path_argument_needs_node(const struct path_argument *path);
 /* Checks that the connected node belongs to the cluster of the mount that the path lies in. Passes
  * if the path is in no mount. */
 bool path_argument_check_cluster(struct cli *cli, const struct path_argument *path);
-/* Checks the path against the store: a mounted subdirectory still has its key, an absolute path's
- * first component exists there if it exists locally, and a path that must be a directory is one.
- * Call it after switching to the snapshot, if any. */
+/* Checks the path against the store: the subdirectory that the mount shows has not moved, an
+ * absolute path's first component exists there if it exists locally, and a path that must be a
+ * directory is one. Call it after switching to the snapshot, if any. */
 bool path_argument_check_store(struct cli *cli, const struct path_argument *path);
 void path_argument_free(struct path_argument *path);
 

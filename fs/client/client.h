@@ -19,21 +19,23 @@ struct store_client {
     const char *node; /* address of the node to connect to, as HOST:PORT */
     struct remote *remote;
     int exit_status; /* exit status set by the last function that printed a failure */
-    /* The next three fields are only for error messages. */
+    /* The command's name. Like the next two fields, it is only for error messages. */
     const char *command;
     const char *subject; /* named in error messages: the first operand, or else the command */
     const char *at;      /* the snapshot to read, as the user typed it; NULL: the current files */
     /* True if the output goes to a terminal and the working directory is in a mount. A command that
-     * changes a key may then refuse a bare name, and //NAME is always a key. */
+     * changes a file may then refuse a path without a leading "/" or "./" as ambiguous, and //NAME
+     * always means the key NAME in the store. */
     bool types_in_mount;
 };
 
 /* Connects to client->node. If that is client_default_node and does not answer, tries this
- * machine's service, and updates client->node. Returns NULL with the cause in `error`. */
+ * machine's toystore service, and updates client->node. Returns NULL with the cause in `error`. */
 struct remote *client_connect(struct store_client *client, char *error, size_t error_size);
 /* Like client_connect(), but does not wait for a node that is starting. */
 struct remote *client_connect_once(struct store_client *client, char *error, size_t error_size);
-/* Returns true if this machine's service is enabled or has a data directory, even if it is down. */
+/* Returns true if this machine is set up as a storage node, even if that is down: its toystore
+ * service is enabled, or has a data directory. */
 bool client_machine_has_node(void);
 
 static inline struct toystore_bytes client_key(const char *text)
@@ -42,8 +44,8 @@ static inline struct toystore_bytes client_key(const char *text)
 }
 
 /* Returns `key` as an operand for a suggested command, spelled so that the command accepts it in
- * this working directory. It must follow all options. The result lasts like that of quote_shell().
- */
+ * this working directory. The operand must follow all options. The result is a temporary string,
+ * like that of quote_shell(). */
 const char *client_quote_key(const struct store_client *client, const char *key);
 
 /* Prints "toystore: " and the message to standard error, as one line whatever the arguments hold.
@@ -62,9 +64,10 @@ int client_exit_of_errno(int error); /* maps 0 or a negative errno to an exit st
 /* Prints the node's message about a failed call, or else the meaning of `status`. Silent for OK. */
 void client_explain(const struct store_client *client, enum toystore_status status,
                     const char *message);
-/* These return a call's exit status, and print the cause if the connection is lost (`alive` is
- * false). The outcome of a put is then indeterminate. */
+/* Returns the exit status after a request: client->exit_status, or if the connection is lost
+ * (`alive` is false), EXIT_NO_QUORUM after printing the cause. */
 int client_finish(struct store_client *client, bool alive);
+/* Like client_finish(), for a put: a lost connection gives EXIT_INDETERMINATE. */
 int client_finish_put(struct store_client *client, bool alive);
 /* Returns false, after printing the cause, if the node is not known to be in a cluster. */
 bool client_is_ready(struct store_client *client);

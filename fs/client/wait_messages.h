@@ -29,8 +29,9 @@ void waiting_sleep(unsigned ms);
 /* Returns how many "waiting for" lines were printed, so that a redraw does not overwrite one. */
 unsigned waiting_lines(void);
 
-/* These count the time that `node` has not answered, for a "waiting for" message, and reset it. */
+/* Adds `ms` to the time that `node` has not answered, and prints a "waiting for" message if due. */
 void waiting_on_silence(const char *node, uint64_t ms);
+/* Resets the time that the node has not answered. */
 void waiting_on_reply(void);
 
 /* The last value of a progress indicator, and when it changed. Starts zeroed. */
@@ -38,7 +39,8 @@ struct stall {
     uint64_t mark, since_ms;
 };
 
-/* Returns for how many milliseconds `mark`, a digest of the progress, has had its present value. */
+/* Returns for how many milliseconds `mark`, a number that changes with any progress, has stayed the
+ * same. */
 uint64_t stall_ms(struct stall *stall, uint64_t mark);
 
 #endif

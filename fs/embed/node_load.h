@@ -7,8 +7,9 @@
 
 struct toystore;
 
-/* Declares that this process counts its requests where they enter, so that the embedding API does
- * not count them again. `mount_point` is copied, and is NULL unless the process is a mount. */
+/* Declares that this process counts its clients' requests for `toystore top` itself, so that the
+ * embedding API does not count them again. `mount_point` is copied, and is NULL unless the process
+ * is a mount. */
 void node_load_set_server(struct toystore *node, const char *mount_point);
 /* Adds a request to the counters of `toystore top`, under its source (`kind`, `name`). Does nothing
  * if `node` is NULL, because it has been freed. */

@@ -17,7 +17,8 @@ void node_offload_io(struct toystore *node, struct job *job);
 void node_offload_request(struct toystore *node, struct job *job);
 
 /* Calls `run`, which processes `size` bytes, and then `done`. Up to 32 KiB, both are called before
- * this returns. Otherwise `run` is a job, and `done` is not called if the node stops first. */
+ * this returns. Otherwise `run` runs on a worker thread, and `done` is not called if the node stops
+ * first. */
 void node_compute(struct toystore *node, size_t size, void (*run)(void *arg),
                   void (*done)(void *arg), void *arg);
 

@@ -16,15 +16,17 @@ static inline struct spool_place leftovers_spool_place(const char *cluster, cons
     return (struct spool_place){".leftovers", cluster, data, (size_t)1 << 30};
 }
 
-/* Returns the node's list of unfinished cleanups, which its file systems share. */
+/* Returns the node's list of unfinished cleanups of deleted or replaced files, which its file
+ * systems share. */
 struct leftovers *node_leftovers(struct toystore *node);
 
-/* Makes the node answer the orphaned-chunk sweep's InUse requests from the open files of all file
- * systems in this process. Call it before the node runs, and only if the process stores no chunks
- * by other means. */
+/* Makes the node report the chunks of all files open in this process as in use, when the sweep for
+ * orphaned chunks asks (InUse requests). Call it before the node runs, and only if the process
+ * stores no chunks by other means. */
 void node_report_open_files(struct toystore *node);
 
-/* Adopts the unfinished cleanups that ended processes have saved. Call it about once a second. */
+/* Takes over the unfinished cleanups of deleted files that exited processes have saved locally.
+ * Call it about once a second. */
 void node_leftovers_update(struct toystore *node);
 
 enum node_ending { NODE_STOPS, NODE_HANDS_OVER };
@@ -32,9 +34,10 @@ enum node_ending { NODE_STOPS, NODE_HANDS_OVER };
  * the file systems have done their background work. Gives up after `limit_ms`, or when the cluster
  * does not answer. */
 void node_leftovers_finish(struct toystore *node, enum node_ending ending, unsigned limit_ms);
-/* Undoes node_leftovers_finish(), after the handover to a new process has failed. */
+/* Undoes the preparation to stop (node_leftovers_finish()), after a new process has failed to take
+ * over from this one. */
 void node_leftovers_resume(struct toystore *node);
-/* Saves the unfinished cleanups in a local file, for a later process to finish. */
+/* Saves the unfinished cleanups of deleted files locally, for a later process to finish. */
 void node_leftovers_save(struct toystore *node);
 
 #endif

@@ -29,8 +29,8 @@ void node_set_cleanups(struct toystore *node, bool (*has_cleanups)(void *arg), v
 /* Sets the callback that reports this process's file locks; see report_set_locks(). */
 void node_set_lock_report(struct toystore *node,
                           void (*write)(void *arg, struct slice from, struct buf *out), void *arg);
-/* Sets the callback that reports the bytes which only open files keep; see
- * report_set_kept_bytes(). */
+/* Sets the callback that reports the bytes of deleted data that stay on disk only for open files;
+ * see report_set_kept_bytes(). */
 void node_set_kept_bytes(struct toystore *node, bool (*read)(void *arg, uint64_t *ret), void *arg);
 
 #endif

@@ -21,8 +21,8 @@ struct toystore {
     /* Points to this struct; the file layer's backend (store_face) keeps its address. */
     struct toystore *self;
     struct driver *driver;
-    /* Retries unfinished cleanups in the background. Its file system also deletes a file whose last
-     * name a client has removed. */
+    /* Retries unfinished cleanups of deleted files in the background. Its own file system instance
+     * also deletes a file whose last name a client has removed. */
     struct leftover_sweep *sweep;
     struct announcer *announcer;
     struct open_census *census;

@@ -28,7 +28,8 @@ json_t *job_intervals_decode(struct slice value);
 /* Returns the expected time between runs of a backup or mirror job, or 0 if no run is expected.
  * `intervals` may be NULL, for the defaults. */
 int64_t job_interval_s(const json_t *intervals, const char *job);
-/* Returns the Unix time at which the job's own interval was set, or 0 if it has none. */
+/* Returns the Unix time at which the expected interval of a backup or mirror job was set, or 0 if
+ * the job has none of its own. */
 int64_t job_interval_since_s(const json_t *intervals, const char *job);
 void job_interval_set(json_t *intervals, const char *job, int64_t interval_s, int64_t now_s);
 /* Returns true if `job` names a single mirror, and not JOB_BACKUP or JOB_MIRRORS (all mirrors). */

@@ -38,7 +38,7 @@ struct estimate_node {
     struct {
         double records, chunks, partitions, given;
     } per_s; /* the node's recent transfer rates, per second */
-    /* The node's rate while it last received records, which may be days ago. */
+    /* The node's rate in the last period in which it received records, which may be days ago. */
     double copying_records_per_s;
 };
 

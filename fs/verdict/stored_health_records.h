@@ -35,9 +35,10 @@ struct verdict_records {
     void *arg;
 };
 
-/* Reads the records that the health verdict needs, with quorum gets. One that cannot be read
- * becomes unknown; until then it keeps its earlier value. Calls `done` exactly once, unless this
- * returns false because the store accepts no requests. `records` must not move meanwhile. */
+/* Reads the stored records from which the cluster's health is assessed, with quorum gets. Each
+ * keeps its earlier value until its get ends, and becomes unknown if that fails. Calls `done`
+ * exactly once, unless this returns false because the store accepts no requests. `records` must not
+ * move meanwhile. */
 bool verdict_records_read(struct verdict_records *records, struct store_face face,
                           unsigned deadline_ms, void (*done)(void *arg), void *arg);
 void verdict_records_clear(struct verdict_records *records);

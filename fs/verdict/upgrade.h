@@ -21,11 +21,13 @@ struct upgrade {
     unsigned active; /* the cluster's protocol version */
     unsigned newest; /* the highest protocol version that a member or this program supports */
     unsigned probe_interval_ms; /* the longest failure-detector probe interval of any member */
-    bool has_silent_node;       /* true if a storage node does not answer, and may be activating */
+    /* True if a storage node does not answer, and so may have begun to activate the new version. */
+    bool has_silent_node;
     /* True if a member that answers has not learned the active version yet. */
     bool has_lagging_member;
     struct upgrade_member_info_list members;
-    /* The processes that delay the newest protocol version, for a reason other than a hold file. */
+    /* The processes that delay the newest protocol version, other than by an administrator's hold
+     * file, which postpones upgrades. */
     struct upgrade_blocker_info_list waits_for;
     struct arena arena; /* owns `members` and `waits_for` */
 };

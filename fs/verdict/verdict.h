@@ -23,8 +23,8 @@ struct verdict_evidence {
 };
 
 struct verdict {
-    /* The health report, or NULL if there is no verdict. It is decoded from JSON, so
-     * report_source() works on it. */
+    /* The cluster's health report, or NULL if the health has not been assessed. It is decoded from
+     * JSON, so report_source() works on it. */
     struct verdict_report *report;
     struct arena arena; /* owns `conditions` and `departed` */
     /* The text of each warning about an absent member or work in progress. */
@@ -34,11 +34,13 @@ struct verdict {
     char brief[300]; /* the one-line health summary, without the fault tolerance */
     char down[100];  /* name of one member of the ring that is down; empty if none is */
     size_t copies;   /* replication factor of the newest ring layout; 0 if unknown */
-    bool healthy;    /* true if there is no warning, or all are advisory */
+    /* True if any warnings are advisory, and no planned rebalance is running as routine work. */
+    bool healthy;
     /* True if routine background work is running: its warnings are advisory, but `status --wait`
      * waits for it. */
     bool has_routine_work;
-    bool may_recover; /* true if a warning may end by itself, and no other warning blocks that */
+    /* True if a reported problem may end by itself, and no other problem prevents that. */
+    bool may_recover;
     /* True if data is being rebalanced, and not just waiting for a member that is down. */
     bool moves;
     bool lacks_chunks; /* true if some node still has chunks to fetch */
@@ -50,21 +52,21 @@ struct verdict {
 void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret);
 void verdict_clear(struct verdict *verdict);
 
-/* Returns the field "health" for a status report: a copy of the verdict's JSON, or null for NULL.
- * It lacks the members and snapshots, because scripts search the report for keys that those have
- * too. */
+/* Returns the field "health" for a status report: a copy of the health report `verdict` as JSON, or
+ * null for NULL. The copy omits "members" and "snapshots", whose keys would confuse scripts that
+ * search the status report for the same keys. */
 struct json_t *verdict_for_status(struct verdict_report *verdict);
 
 /* Builds a cluster report from one node's own reports, for a caller that cannot get the report
- * "cluster". Frees the three texts, each of which may be NULL. The caller may append to the
+ * "cluster". Frees the three JSON reports, each of which may be NULL. The caller may append to the
  * result's `reports`, and frees the result with report_free(). */
 struct cluster_report *verdict_local_evidence(char *status, char *members, char *ring,
                                               int64_t now_s);
 
-/* Return the state of the backups, and of the mirrors, which depends only on the stored records.
- * The results belong to `arena`. */
+/* Returns the state of the backups, from the stored records alone. It belongs to `arena`. */
 struct backup_info verdict_backup(struct arena *arena, const struct verdict_records *records,
                                   int64_t now_s);
+/* Returns the state of each mirror, from the stored records alone. The list belongs to `arena`. */
 struct mirror_info_list verdict_mirrors(struct arena *arena, const struct verdict_records *records,
                                         int64_t now_s);
 

@@ -37,13 +37,14 @@ struct judged_member {
     bool is_placed;  /* true if the member is in any ring layout that is still in use */
     bool has_warning, has_advisory, has_work_warning;
     struct optional_i64 clock_offset_ms; /* the member's clock minus the cluster's time, if known */
-    bool is_marked; /* true if the next warning_add_for_marked() is to name this member */
+    /* True if selected for the next warning about several members (warning_add_for_marked()). */
+    bool is_marked;
 };
 
 struct judgement {
     const struct verdict_evidence *evidence;
     struct verdict *verdict;
-    struct arena *arena; /* allocates the resulting verdict's data, and lasts as long as it */
+    struct arena *arena; /* allocates the data of `verdict`, and lasts as long as `verdict` */
     struct verdict_report report;
     struct {
         struct judged_member *items;
@@ -52,7 +53,7 @@ struct judgement {
     const struct status_report *own; /* status of the member that collected the reports, or NULL */
     /* The newest ring layout; it has no members if none is known. */
     const struct layout_info *layout;
-    /* Status of the node with the latest check of the store, or NULL. */
+    /* Status report of the node that ran the latest consistency check, or NULL. */
     const struct status_report *checked;
     int64_t now_s;
     struct warning_info_list warnings, advisories;
@@ -78,11 +79,12 @@ __attribute__((format(printf, 6, 7))) void
 warning_add_for_marked(struct judgement *judgement, enum warning_kind kind,
                        enum warning_effect effect, const char *verb_one, const char *verb_many,
                        const char *format, ...);
-/* Adds a warning that members have reported themselves (`id` is from health.def), about the members
- * with `is_marked` set, and clears the marks. */
+/* Adds one warning that members have raised in their own status reports (`id` is from health.def).
+ * It names the members with `is_marked` set, and that flag is then cleared. */
 void warning_add_reported(struct judgement *judgement, const char *id, enum warning_effect effect,
                           const struct warning_line *line);
-/* Makes all warnings advisory, if all are about work in progress and that work is routine. */
+/* Makes all warnings advisory, if all are about work in progress and that work needs no attention
+ * (routine_covers_all_work()). */
 void warnings_demote_routine(struct judgement *judgement);
 /* Returns the number of warnings with this id that are not advisory. */
 size_t warning_count(const struct judgement *judgement, const char *id);
@@ -116,14 +118,16 @@ bool member_is_placed_as(const struct judged_member *member, const char *word);
 bool members_share_address(const struct judged_member *one, const struct judged_member *other);
 /* Adds a name to a list, which stays sorted and without duplicates. */
 void names_insert(struct arena *arena, struct text_list *names, const char *name);
-/* Returns true if the member runs a release whose status report lacks fields that the verdict
- * needs. */
+/* Returns true if the member runs a release whose status report lacks fields that the health
+ * assessment needs. */
 bool member_is_too_old(const struct judged_member *member);
 /* Returns true if `blocker`, a process that delays a protocol upgrade, runs an older release. */
 bool blocker_is_older(const struct blocker_info *blocker);
-/* Returns true if the member is a client that has neither answered, stopped nor restarted. */
+/* Returns true if the member is a client that has not answered, and is not known to have stopped or
+ * restarted. */
 bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member);
-/* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
+/* Warns about storage nodes and clients that do not answer, whose connections are refused, or that
+ * run too old a release. */
 void judge_members(struct judgement *judgement);
 /* Fills in report.members, the health of each member. */
 void describe_members(struct judgement *judgement);
@@ -131,10 +135,12 @@ void describe_members(struct judgement *judgement);
 /* ---- absent_nodes.c and refused_handshakes.c, the first steps of judge_members() ---- */
 
 void judge_absent_nodes(struct judgement *judgement);
-/* Returns since when a storage node is down, or NULL if it is not, or that is unknown. */
+/* Returns since when a storage node has been down; NULL if it is not down or the time is
+ * unknown. */
 struct down_info *describe_outage(const struct judgement *judgement,
                                   const struct judged_member *node);
-/* Warns about members that are refused, refuse the others, or are not ready. */
+/* Warns about members whose connections are refused, that refuse those of others, or that are not
+ * ready. */
 void judge_admissions(struct judgement *judgement);
 /* Returns true if the member has not answered, but a process at its address refuses the handshake
  * (Hello). */
@@ -153,7 +159,7 @@ const char *advise_on_unread_record(const struct judgement *judgement);
  * decommission. Its reports of layouts and of its work are then outdated for good. */
 bool member_is_stranded(const struct judgement *judgement, const struct judged_member *member);
 /* Returns true if the health warning of kind `what` about `subject`, which may be NULL, no longer
- * applies, or judge_former_nodes() replaces it. */
+ * applies, or judge_former_nodes() replaces it by one about a node that has left the ring. */
 bool trouble_is_superseded(const struct judgement *judgement, const struct judged_member *subject,
                            const char *what);
 /* Warns about the running nodes that have left the ring, and have a full or failing disk. */
@@ -171,15 +177,17 @@ uint64_t routine_stuck_s(const struct judgement *judgement);
 /* Returns the node that has waited longest to receive records or chunks, if the wait is long enough
  * to count as stuck; otherwise NULL. */
 const struct judged_member *routine_stuck_receiver(const struct judgement *judgement);
-/* Returns true if the node's hints, if it has any, are few and recent, and their targets run. */
+/* Returns true if the node's writes for hinted handoff, if any, are few and recent, and the nodes
+ * that they are for are running. */
 bool routine_has_only_fresh_hints(const struct judgement *judgement,
                                   const struct status_report *status);
 /* Returns true if the member has chunks to fetch, or another member has hints for it. */
 bool member_lacks_writes(const struct judgement *judgement, const struct judged_member *member);
-/* Returns true if all data can be read, and each node's work is planned or minor, and advances.
- * Minor work is routine only if every acknowledged write is on two machines meanwhile. */
+/* Returns true if the background work needs no attention: all data can be read, nothing is stuck,
+ * and each node reports its work as planned (a layout change) or minor. Minor work qualifies only
+ * if every acknowledged write is on two machines meanwhile. */
 bool routine_covers_all_work(const struct judgement *judgement);
-/* Returns true during a join, a decommission or a change of copies. */
+/* Returns true during a join, a decommission or a change of the replication factor. */
 bool routine_has_planned_work(const struct judgement *judgement);
 
 /* ---- witness.c ---- */
@@ -197,7 +205,8 @@ struct ring_roles ring_roles_of(const struct judgement *judgement);
 bool member_is_witness(const struct judged_member *member);
 /* Formats the roles as "2 of 2 data nodes and a witness". The layout must have a witness. */
 void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE]);
-/* Warns while new data has one copy, and about witnesses that should not be on standby. */
+/* Warns while new data has one copy, and about witness nodes that should not be on standby, without
+ * partitions. */
 void judge_witnesses(struct judgement *judgement);
 
 /* ---- fault_tolerance.c ---- */
@@ -210,8 +219,8 @@ struct layout_quorums {
 };
 
 struct layout_quorums layout_quorums_of(const struct layout_info *layout);
-/* Returns how many more storage nodes can stop or fail, the verdict's field "tolerance". Call this
- * after all warnings have been added. */
+/* Returns how many more storage nodes can stop or fail, for the health report's field "tolerance".
+ * Call this after all warnings have been added. */
 struct tolerance_info describe_tolerance(const struct judgement *judgement);
 
 /* ---- the other steps ---- */
@@ -249,7 +258,8 @@ unsigned long long node_chunks_to_fetch(const struct status_report *status);
 /* Returns true if the node is rebalancing data, and not just waiting for a node that is down
  * (nodes.c). */
 bool node_moves_data(const struct status_report *status);
-/* Returns on how many of its partitions in the newest layout the node has not caught up. */
+/* Returns the number of the node's partitions in the newest ring layout whose data it has yet to
+ * receive in full. */
 uint64_t node_partitions_awaited(const struct status_report *status);
 /* If a rebalance or fetch is stuck (routine_stuck_s()), writes a sentence with the measured cause
  * to `ret`, and returns true (stalled_rebalance.c). */

@@ -9,14 +9,16 @@
 enum versions_mode { VERSIONS_CHECK, VERSIONS_REPAIR };
 
 struct versions_outcome {
-    size_t leftovers; /* number of leftovers from interrupted changes of object versions */
+    /* Number of data files and version lists left over from interrupted changes of S3 objects. */
+    size_t leftovers;
     size_t relisted;
 };
 
 /* Adds the results for S3 object versions to the `report` of a check of `path`: lost versions, and
- * those missing from their version list. Gives findings in data files the paths of their versions,
- * and drops findings that are only leftovers of interrupted changes. With VERSIONS_REPAIR it lists
- * the unlisted versions again, removes the leftovers, and counts only those that remain. */
+ * those missing from their version list. Labels each finding in a version's data file with that
+ * version's path, and drops findings that are only leftovers of interrupted changes. With
+ * VERSIONS_REPAIR it adds the missing versions back to their lists, removes the leftovers, and
+ * counts only the leftovers that remain. */
 struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_mode mode,
                                        struct check_report *report);
 

@@ -7,8 +7,8 @@
 
 #include <jansson.h>
 
-/* Return the expected interval between backups, or mirror runs, as a JSON string; or NULL after
- * printing the cause and setting cli->client.exit_status. */
+/* Returns the expected interval between backups as a JSON string; or NULL after printing the cause
+ * and setting cli->client.exit_status. config_mirror_interval_read() does so for mirror runs. */
 json_t *config_backup_interval_read(struct cli *cli);
 json_t *config_mirror_interval_read(struct cli *cli);
 

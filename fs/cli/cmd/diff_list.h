@@ -11,7 +11,8 @@ struct diff_side {
     const char *title; /* the snapshot as the user named it, or "the present"; for messages */
     /* False if the snapshot lacks the path; `files` then has only a placeholder root. */
     bool exists;
-    bool is_complete; /* true if the snapshot includes transient files, which some snapshots omit */
+    /* True if the snapshot includes even the files of directories that have snapshots off. */
+    bool is_complete;
 };
 
 enum diff_kind {
@@ -46,21 +47,22 @@ struct diff_list {
     bool may_be_lost;           /* set by the caller to report removed paths as DIFF_MISSING */
 };
 
-/* Returns true if the snapshot may omit files of `directory` because they are transient.
- * `directory` may be TREE_NONE. */
+/* Returns true if the snapshot may omit files of `directory` because they were created while
+ * snapshots were off there. `directory` may be TREE_NONE. */
 bool diff_side_may_omit(const struct diff_side *side, uint32_t directory);
 
 void diff_list_init(struct diff_list *list);
 /* Compares two trees that have been scanned, and adds the differences to `list`. A file that one
- * snapshot may have omitted is not listed. Stops the run if something cannot be read. */
+ * snapshot may have omitted is not listed. Exits the process if something cannot be read. */
 void diff_list_add(struct diff_side *old, struct diff_side *new, struct diff_list *list);
 /* Sets *ret to the next difference in path order, valid until the next call. Returns false at the
  * end. No line can be added after the first call. */
 bool diff_list_next(struct diff_list *list, struct diff_line *ret);
 void diff_list_free(struct diff_list *list);
 
-/* Print the differences to standard output, as text or as JSON; see toystore-snapshots(7). */
+/* Prints the differences to standard output as text; see toystore-snapshots(7). */
 void diff_print_text(struct diff_list *list);
+/* Prints the differences to standard output as JSON. */
 void diff_print_json(struct diff_list *list);
 
 #endif

@@ -23,7 +23,8 @@ static inline bool staged_versions_may_exist(const struct staged_versions *stage
 {
     return staged->directory != NULL || staged->is_unknown;
 }
-/* Prints where staged versions of `path` may remain, if anywhere, and how to erase them. */
+/* Prints where versions of `path` may remain in a mirror's staging directory, if anywhere, and how
+ * to erase them. */
 void staged_versions_report(const struct staged_versions *staged, const char *path);
 void staged_versions_free(struct staged_versions *staged);
 

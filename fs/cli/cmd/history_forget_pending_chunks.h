@@ -14,16 +14,16 @@
  * resolves now or in one of the snapshots. */
 struct erased_files {
     const char *path;
-    const uint64_t *times_us; /* the times of the snapshots */
+    const uint64_t *times_us; /* the times of the snapshots in which `path` is also resolved */
     size_t time_count;
-    /* The files, by id; an item's `until_us` is 0 unless the file is deleted. */
+    /* The files to erase, by id; an item's `until_us` is 0 unless the file is deleted. */
     const struct forgotten *list;
     size_t count;
 };
 
-/* Waits until the chunks that are now listed as garbage are deleted, except those that open files
- * keep. Returns EXIT_DONE if none of `files` has garbage left. Otherwise prints `outcome` with the
- * cause and the remedy, and returns the exit status. */
+/* Waits until the chunks that are now queued for deletion are deleted, except those that open files
+ * keep. Returns EXIT_DONE if none of `files` has such chunks left. Otherwise prints `outcome` with
+ * the cause and the remedy, and returns the exit status. */
 int garbage_await(struct store_client *client, const struct erased_files *files,
                   const char *outcome);
 

@@ -16,8 +16,8 @@ struct moved_versions {
     bool is_unknown; /* true if the search failed on a read; the cause was printed */
 };
 
-/* Searches the snapshots at `times_us` for versions of the file `path` under another path of its
- * directory. Call this after the file's old versions have been erased. */
+/* Searches the snapshots at `times_us` for versions of the file `path` from when its directory had
+ * another path. Call this after the file's old versions have been erased. */
 struct moved_versions moved_versions_find(struct store_client *client, const char *path,
                                           const uint64_t *times_us, size_t time_count);
 static inline bool moved_versions_may_exist(const struct moved_versions *moved)

@@ -23,13 +23,14 @@ struct key_versions {
     /* The object's deleted versions. The extra element detects that there are too many to erase. */
     struct deleted_version deleted[SNAPSHOT_FORGOTTEN_MAX + 1];
     size_t deleted_count;
-    /* The distinct files for which the deleted versions' chunks were first stored. */
+    /* FILEIDs of the files that first stored the deleted versions' chunks, which clones share. Each
+     * appears once. */
     struct op_id origins[SNAPSHOT_FORGOTTEN_MAX + 1];
     size_t origin_count;
     bool has_versions; /* true if the object has versions, now or in a snapshot */
 
-    /* The rest is private. */
-    struct map live; /* the identities of the versions that still exist */
+    /* The ids of the object versions that still exist. Private, as are the fields below. */
+    struct map live;
     size_t noncurrent, unlisted, unreadable;
     struct version_id oldest; /* ID of the oldest noncurrent version */
     ino_t bucket;             /* inode number of the first bucket in which the path had versions */
@@ -42,8 +43,9 @@ struct key_versions {
 /* Reads the S3 object versions that the path given to `toystore history --forget` has now. Call it
  * before reading any snapshot. On failure, prints the cause and returns false. */
 bool key_versions_read_live(struct cli *cli, struct key_versions *versions);
-/* Adds the object versions that `path` has in the snapshot `time_us` and that are deleted now. Sets
- * *ret_shows_live if the snapshot's file at `path` equals a version that still exists. */
+/* Adds to `versions` the S3 object versions that `path` has in the snapshot `time_us` and that are
+ * deleted now. Sets *ret_shows_live if the snapshot's file at `path` equals a version that still
+ * exists. */
 bool key_versions_collect(struct cli *cli, struct key_versions *versions, const char *path,
                           uint64_t time_us, bool *ret_shows_live);
 /* Sets *ret to the path that the S3 object of `versions` has in the snapshot `time_us`, where its

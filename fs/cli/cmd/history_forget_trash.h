@@ -13,7 +13,8 @@
 
 /* The trash entries and unfinished copies that existed when the command began, and still exist. */
 struct trash_remains {
-    /* Messages for the user about the remaining trees, each ending with a NUL. */
+    /* Messages for the user about trees still in the trash or being copied, each ending with a
+     * NUL. */
     struct buf messages;
 };
 

@@ -13,21 +13,25 @@ struct site {
     char address[MEMBER_ADDRESS_SIZE];
     struct remote *remote;
     struct repair_report *progress; /* the node's latest progress report; NULL only if `done` */
-    /* The node's counters when the repair began; totals are differences from them. After a restart
-     * of the node they wrap below zero; see carry_counters(). */
+    /* The node's counters when the repair began; totals are differences from them. When the node
+     * restarts, its last counts are subtracted from these, which may wrap below zero
+     * (carry_counters()). */
     uint64_t read_before, corrupt_before, repaired_before;
     /* A measure of the node's repair progress at the last poll, to detect a stall. */
     uint64_t done_before;
     time_t moved_s; /* monotonic time of the node's last progress; 0 restarts the stall timer */
     uint64_t swept_before, missing_before;
-    uint64_t passes_before; /* baseline of the node's count of passes that fetch missing chunks */
+    /* The node's count of passes that fetch missing chunks, which must grow before the repair may
+     * end with chunks still missing. */
+    uint64_t passes_before;
     long long others_found; /* chunks that the other nodes had recovered at the last poll */
     uint64_t lost_before;   /* number of lost files that the node had found before this repair */
     struct stall stall;
     struct text_list troubles; /* messages about the data that could not be repaired */
     struct arena arena;        /* owns the strings of `troubles` */
     enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
-    /* True after the first request: a later ROUND_BEGIN then opens a new repair round. */
+    /* True once the node has had its first request: a later ROUND_BEGIN then starts a new
+     * repair. */
     bool has_begun;
     bool done;
 };

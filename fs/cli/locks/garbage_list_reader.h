@@ -17,13 +17,13 @@ typedef void garbage_visit_fn(void *arg, const struct op_id *list, const struct 
 /* Refreshes the connection's view of which files are open in the cluster (the census). Returns
  * NULL, or the cause of a failure. */
 const char *garbage_read_census(struct store_io *io);
-/* Calls `visit` for each item of the garbage list `list`; a deleted list has none. Returns NULL, or
- * the cause of a failure. */
+/* Calls `visit` for each item of `list`, a stored list of data that awaits deletion; a deleted list
+ * has none. Returns NULL, or the cause of a failure. */
 const char *garbage_read_list(struct store_io *io, const struct op_id *list,
                               garbage_visit_fn *visit, void *arg);
 const char *garbage_read_all(struct store_io *io, garbage_visit_fn *visit, void *arg);
-/* Waits until the garbage that this command has listed is deleted, except data that open files
- * keep. Returns NULL, or the cause of a failure. */
+/* Waits until the data that this command has queued for deletion is deleted, except data that open
+ * files keep. Returns NULL, or the cause of a failure. */
 const char *garbage_await_own(struct store_io *io);
 
 static inline struct replaced_versions garbage_versions(const struct garbage_item *item)

@@ -49,7 +49,7 @@ struct locked_file {
     char id[OP_TEXT_SIZE + 1];
     struct toystore_op file;
     bool has_record; /* true if the file's lock record was read into `record` */
-    /* The entries of the file's lock record that are not in `rows` yet. */
+    /* The entries of the file's lock record that have not been turned into output `rows` yet. */
     struct lock_record record;
     /* A mount's report of the file, which helps to find its path; or NULL. */
     const struct locked_file_info *hint;
@@ -87,7 +87,8 @@ struct lock_survey {
     /* Key prefix -> a mount's report of that directory, used to find paths. */
     struct map directories;
     struct text_list gaps; /* messages for the user about information that could not be collected */
-    struct arena arena;    /* owns `gaps`, the items of `kept`, and the printed listing */
+    /* Owns the messages in `gaps`, the items of `kept`, and the printed listing. */
+    struct arena arena;
 };
 
 /* ---- lock_listing_state.c ---- */
@@ -103,13 +104,14 @@ void survey_free(struct lock_survey *survey);
 /* ---- the steps ---- */
 void survey_read_records(struct lock_survey *survey);
 void survey_ask_holders(struct lock_survey *survey);
-/* Finds the locked files' paths. `top` is the user's directory without symbolic links, or NULL. */
+/* Finds the locked files' paths. `top` is the directory that the user named, without symbolic
+ * links, or NULL. */
 void survey_find_paths(struct lock_survey *survey, const char *top);
 
 /* ---- the steps with --open ---- */
 void survey_read_kept(struct lock_survey *survey);
 /* Adds the size of a deleted file's data (`item`) to survey->kept, for each session that had the
- * file open at the last garbage_read_census(). */
+ * file open when garbage_read_census() last read the open files. */
 void survey_add_kept(struct lock_survey *survey, const struct garbage_item *item);
 void survey_ask_keepers(struct lock_survey *survey);
 /* Finds the paths of the open files in survey->kept. `top` is the path that the user named, or

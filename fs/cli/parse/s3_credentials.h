@@ -11,8 +11,8 @@ enum { KEY_PAIR_INPUT_MAX = 65536, KEY_PAIR_VALUE_MAX = 255 };
 
 struct key_pair {
     char id[KEY_PAIR_VALUE_MAX + 1], secret[KEY_PAIR_VALUE_MAX + 1];
-    /* True if the input is two words, which were taken literally, although the rules of the other
-     * formats would have refused it, or found other keys in it. */
+    /* True if the input's two words were taken literally as ID and secret, although parsing them as
+     * another format, such as NAME=VALUE lines, fails or gives other keys. */
     bool is_ambiguous;
 };
 

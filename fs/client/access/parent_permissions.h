@@ -24,8 +24,9 @@ struct vfs_xattr *access_acl_replace(const struct vfs_xattr *xattrs, size_t *cou
 /* Calls `change` for each directory above `path`, from the root down. */
 int parents_visit(struct store_io *io, const char *path, barriers_change_fn *change,
                   struct barriers *barriers, struct reply *call);
-/* Prepares for a copy at `path` whose source's parents are unknown: creates its parent for root
- * alone if that is missing, and warns. `cause` says why they are unknown. */
+/* Protects a copy at `path` when the permissions of the directories above its source are unknown,
+ * for the reason `cause`. Creates the copy's parent, if missing, with access for root alone, and
+ * prints a warning. */
 int parents_make_private(struct store_io *io, const char *path, const char *cause,
                          struct reply *call);
 /* Prints that the copy at `path` has narrower permissions than its source. */

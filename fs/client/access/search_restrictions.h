@@ -49,7 +49,8 @@ bool barriers_narrow(const struct barriers *barriers, struct stat *attr, struct 
 
 struct json_t;
 struct json_t *barriers_encode(const struct barriers *barriers);
-/* Reverses barriers_encode(). Returns false if `json` is malformed. */
+/* Decodes the search permissions of a tree's parent directories from the JSON of barriers_encode().
+ * Returns false if `json` is malformed. */
 bool barriers_decode(struct json_t *json, struct barriers *ret);
 
 #endif

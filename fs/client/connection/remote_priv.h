@@ -45,7 +45,7 @@ struct remote {
     unsigned patience_ms;   /* how long the node may take to answer; 0: the default */
     uint64_t silent_ns;     /* time spent waiting for the node since its last progress */
     uint64_t written_bytes; /* total bytes written to the socket */
-    /* Bytes that the node had received when that last counted as progress. */
+    /* Total bytes delivered to the node when their growth last restarted the reply timeout. */
     uint64_t delivered_bytes;
     /* True if a lost connection fails all pending requests, so that their operations complete; see
      * remote_unwind_when_lost(). */
@@ -82,7 +82,8 @@ bool remote_on_events(struct remote *remote, short events);
 /* Fails the oldest request in flight. Returns false if there is none. */
 bool remote_fail_oldest(struct remote *remote);
 
-/* The clock and timer functions of struct store_face; `arg` is the struct remote. */
+/* Returns the time for the connection's timers. This and the next two functions implement struct
+ * store_face; `arg` is the struct remote. */
 uint64_t remote_now_ns(void *arg);
 uint64_t remote_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg);
 void remote_cancel(void *arg, uint64_t timer);
@@ -94,8 +95,9 @@ void remote_refresh_clock(struct remote *remote);
 
 int64_t remote_clock_wall_ns(const struct remote_clock *clock);
 bool remote_clock_is_stale(const struct remote_clock *clock);
-/* These time each Hello request and its reply, to estimate the cluster's clock. */
+/* Records when a Hello request is sent, so that its reply can give the cluster's time. */
 void remote_clock_on_request(struct remote_clock *clock);
+/* Updates the estimate of the cluster's clock from the reply to a Hello request. */
 void remote_clock_on_reply(struct remote_clock *clock, const struct frame *frame);
 
 #endif

@@ -10,9 +10,11 @@ struct command_leftovers;
 
 /* Starts tracking the unfinished cleanups of deleted files in all file systems on `remote`. */
 struct command_leftovers *command_leftovers_begin(struct remote *remote);
-/* Tries once to finish the cleanups that this user's earlier processes saved on this machine. */
+/* Tries once to finish the cleanups of deleted files that this user's earlier processes saved on
+ * this machine. */
 void command_leftovers_sweep(struct command_leftovers *own, struct remote *remote);
-/* Saves the unfinished cleanups locally for a later process, and frees `own`. Sends no request. */
+/* Saves the unfinished cleanups of deleted files locally for a later process, and frees `own`.
+ * Sends no request. */
 void command_leftovers_end(struct command_leftovers *own);
 
 #endif

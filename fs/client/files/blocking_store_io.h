@@ -51,12 +51,14 @@ bool store_io_close(struct store_io *io);
 /* Blocks until the call that fills `reply` has completed. Returns 0, the call's error, or -EPIPE if
  * the connection is lost. */
 int store_io_wait(struct store_io *io, struct reply *reply);
-/* The two halves of store_io_wait(). The first serves the connection until *done, and returns false
- * if it is lost. The second takes a reply that was awaited since `began_ms` as evidence for or
- * against an outage. */
+/* Runs the connection's event loop until *done is set: the first half of store_io_wait(). Returns
+ * false if the connection is lost. */
 bool store_io_run(struct store_io *io, const bool *done);
+/* Takes a reply that was awaited since `began_ms` as evidence for or against an outage: the second
+ * half of store_io_wait(). */
 void store_io_note_reply(struct store_io *io, const struct reply *reply, uint64_t began_ms);
-/* Like store_io_run(), but also watches `source`, as remote_run_with() does. */
+/* Like store_io_run(), but also polls the file descriptor of `source`, as remote_run_with()
+ * does. */
 bool store_io_run_with(struct store_io *io, const bool *done, const struct remote_source *source);
 
 /* Resets the count of timeouts. Call this when a whole file has been handled, which shows that
@@ -73,7 +75,8 @@ static inline bool store_io_failed(const struct store_io *io)
 {
     return io->state != STORE_IO_WORKING;
 }
-/* Returns true if calls in progress never complete, so that nothing they use may be freed. */
+/* Returns true if the connection is lost and the calls in progress will never complete, so that
+ * nothing they use may be freed. */
 static inline bool store_io_is_stuck(const struct store_io *io)
 {
     return io->state == STORE_IO_DISCONNECTED && !remote_unwinds(io->remote);

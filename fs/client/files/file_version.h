@@ -22,20 +22,22 @@ struct file_version {
     struct op_id name_op;
     struct op_id record_op; /* version of the file record; zero if the file has none */
     bool renamed;           /* true if the name is absent, and its tombstone records a rename */
-    /* Id of the file record's last extent page, or else of its last chunk; zero: none. */
+    /* Id of the file's last page of extents, or else of its last chunk, by which
+     * file_piece_exists() tests whether the data is still stored; zero: none. */
     struct op_id piece;
     bool piece_is_page;
     bool is_upload; /* true if the file is an unfinished S3 multipart upload */
 };
 
-/* These read the version of a path, of the entry with a stored key, or of a file's record, in the
- * snapshot at `time_us` (0: the present) into *ret. Each returns false if the answer is unknown,
- * after printing the cause and setting client->exit_status. Afterwards, the connection reads the
- * current data. */
+/* Reads the version that `path` has in the snapshot at `time_us` (0: the present) into *ret.
+ * Returns false if the answer is unknown, after printing the cause and setting client->exit_status.
+ * Afterwards, the connection reads the current data. */
 bool file_version_at(struct store_client *client, const char *path, uint64_t time_us,
                      struct file_version *ret);
+/* Like file_version_at(), for the directory entry that is stored under `key`. */
 bool file_entry_at(struct store_client *client, const char *key, uint64_t time_us,
                    struct file_version *ret);
+/* Like file_version_at(), for the file record with the FILEID `file`. */
 bool file_record_at(struct store_client *client, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret);
 /* Like file_version_at(), but finds only the stored key of `path`. ret->error is also set if its

@@ -20,8 +20,9 @@ struct lookup {
     int exit_status;
     char why[400];
     struct stat attr;
-    /* Stored keys, malloc()ed. They differ from the path below a directory that was renamed. */
-    char *key;    /* the key under which the directory entry is stored */
+    /* The key under which the directory entry is stored. Like `prefix`, it is malloc()ed, and
+     * differs from the path if a directory above was renamed. */
+    char *key;
     char *prefix; /* for a directory: the key prefix of its entries */
 };
 
@@ -32,14 +33,14 @@ bool lookup_run(struct store_client *client, enum lookup_kind kind, const char *
 /* Returns true if the lookup failed because a quorum confirmed that the path does not exist. Any
  * other failure leaves that unknown. */
 bool lookup_is_absent(const struct lookup *lookup);
-/* Prints the failure, and sets and returns client->exit_status. */
+/* Prints why the lookup of `path` has failed, and sets and returns client->exit_status. */
 int lookup_fail(struct store_client *client, const char *path, const struct lookup *lookup);
 void lookup_free(struct lookup *lookup);
 
-/* lookup_vfs_open() creates a vfs on the remote, for commands that make their own calls;
- * lookup_vfs_close() frees it and waits for its background work. After a lost connection calls are
- * still in progress, so the vfs must not be closed. */
+/* Creates a vfs on the client's connection, for commands that make their own vfs calls. */
 struct vfs *lookup_vfs_open(struct store_client *client);
+/* Frees a vfs from lookup_vfs_open(), and waits for its background work. Do not call it after a
+ * lost connection, because calls are then still in progress. */
 void lookup_vfs_close(struct store_client *client, struct vfs *vfs);
 /* Translates the result of a vfs call into the lookup's `error`, `exit_status` and message
  * `why`. */

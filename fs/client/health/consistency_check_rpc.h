@@ -16,15 +16,17 @@ struct check_report {
      * the findings. */
     struct {
         size_t files;
-        uint64_t seconds; /* time left until the grace period of the last unresponsive mount ends */
+        /* Time left for unresponsive mounts to name these files, before repair may put them into
+         * lost+found. */
+        uint64_t seconds;
         struct slice mount; /* name of one of the unresponsive mounts; may be empty */
     } grace;
 };
 
-/* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.
- * With `continues`, it goes on with the work of an interrupted command, and says so on standard
- * error. Draws a progress bar on a terminal. The caller frees *ret. Returns NULL, or if `remote`
- * was lost meanwhile, a new connection, which the caller closes. */
+/* Runs a consistency check of the directory at `path`, whose entries have the key prefix `prefix`,
+ * or with "" the whole store. With `continues`, it goes on with the work of an interrupted command,
+ * and says so on standard error. Draws a progress bar on a terminal. The caller frees *ret. Returns
+ * NULL, or if `remote` was lost meanwhile, a new connection, which the caller closes. */
 struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
                           bool continues, struct check_report *ret);
 /* Sets report->summary.problem to a message that the connection was lost, with cause and remedy. */

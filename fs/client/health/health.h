@@ -7,7 +7,7 @@
 
 struct health {
     /* The status report of the connected node, with the fault tolerance. NULL: the node has not
-     * answered, and the verdict is empty. */
+     * answered, and the health assessment (`verdict`) is empty. */
     struct status_report *status;
     char why[300]; /* error message, if the status report could not be fetched */
     struct verdict verdict;
@@ -22,7 +22,7 @@ void health_free(struct health *health);
 enum health_warnings { ALL_WARNINGS, WITHOUT_CONDITIONS };
 /* Prints a line for each warning on standard error, the advisory ones first. */
 void health_print_warnings(const struct health *health, enum health_warnings which);
-/* Returns a description of the cluster's current wait or background work, or "". */
+/* Returns the text of the first warning about an absent member or work in progress, or "". */
 const char *health_condition(const struct health *health);
 
 /* Returns the first warning with this identifier, or NULL. */

@@ -6,9 +6,10 @@
 #include "client/connection/remote.h"
 #include "wire/messages.h"
 
-/* Sends `action` for a repair round to the node, and sets *ret_text to its JSON report or error
- * message. Returns false if the connection is lost. An older node begins a new round, or with
- * ROUND_CLOSE only reports. */
+/* Sends the node `action` for a repair round (one run of `toystore repair` over the cluster), and
+ * sets *ret_text to its JSON report or error message. Returns false if the connection is lost. A
+ * node of an older release always begins a new round, except that with ROUND_CLOSE it only
+ * reports. */
 bool round_call(struct remote *remote, enum round_action action, enum toystore_status *ret_status,
                 char **ret_text);
 

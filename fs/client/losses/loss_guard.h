@@ -16,9 +16,10 @@
 
 /* Refuses a mirror or backup if an unacknowledged data loss may affect any file at all. */
 int loss_guard_check(struct store_client *client, const char *copy);
-/* Refuses a mirror or backup if an unacknowledged data loss may explain one of its removals, or
- * affect any file. Call it after listing the files, before the first change. It first records the
- * losses spooled on this machine, and waits a few seconds for members to record theirs. */
+/* Refuses a mirror or backup if an unacknowledged data loss may be why a path in `removals` is
+ * missing from the source, or may affect any file. Call it after listing the files, before the
+ * first change. It first records the losses spooled on this machine, and waits a few seconds for
+ * members to record theirs. */
 int loss_guard_check_removals(struct store_client *client, const char *copy,
                               const struct removals *removals);
 

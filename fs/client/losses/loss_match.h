@@ -12,13 +12,16 @@
 
 /* The paths that a mirror or incremental backup would remove. Set `directory`; zero the rest. */
 struct removals {
-    const char *directory; /* clean path of the directory that is mirrored or backed up; borrowed */
-    bool has_buckets;      /* true if S3 object versions, which have no paths, may be removed too */
-    /* True if a whole old copy is to be deleted, including files that only it has. */
+    /* Normalized path of the directory that is mirrored or backed up; borrowed. */
+    const char *directory;
+    bool has_buckets; /* true if S3 object versions, which have no paths, may be removed too */
+    /* True to assume that any file may be removed, as when a whole old backup is deleted with the
+     * files that only it has. */
     bool is_whole_copy;
 
-    /* The fields below are private. */
-    struct scratch_array paths; /* full paths in the store, each preceded by its size */
+    /* The full store paths to be removed, each preceded by its size. Private, as are the fields
+     * below. */
+    struct scratch_array paths;
     uint64_t count;
     bool has_hard_link;
 };
@@ -35,9 +38,9 @@ typedef enum path_state path_probe_fn(void *arg, const char *path);
 
 /* Returns true if a data loss may affect any file: it lists no paths, or a node was rolled back. */
 bool loss_is_unnamed(const struct loss *loss);
-/* Returns true if the data loss may be the cause of one of the removals. *ret_path is then the
- * suspected lost path, or NULL if the loss does not list all of its paths. After an error of the
- * scratch space, every listed path is suspected. */
+/* Returns true if the data loss may be why a path in `removals` is missing from the source.
+ * *ret_path is then the suspected lost path, or NULL if the loss does not list all of its paths.
+ * After an error of the scratch space, every listed path is suspected. */
 bool loss_may_explain(const struct loss *loss, const struct removals *removals,
                       path_probe_fn *probe, void *arg, const char **ret_path);
 

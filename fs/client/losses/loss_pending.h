@@ -22,7 +22,8 @@ enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDIN
  * they are acknowledged. */
 bool loss_pending_is_unsettled(struct remote *remote);
 
-/* Returns true if a storage node is searching for the files that a power cut has torn. */
+/* Returns true if a storage node is searching for the files that a power cut has left
+ * incomplete. */
 bool loss_pending_awaits_torn(struct remote *remote);
 
 #endif

@@ -24,9 +24,9 @@ enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t num
 /* Durably adds `losses` to the cluster's record of data losses. */
 enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,
                                      const struct loss_list *losses);
-/* Adds to the cluster's record the data losses that its mounts have spooled on this machine;
- * `cluster` is its id. Appends those that cannot be recorded to *undelivered. Returns true if any
- * were recorded. */
+/* Adds to the cluster's record of data losses those that mounts have saved in local files on this
+ * machine. `cluster` is the cluster's id. Appends the losses that cannot be recorded to
+ * *undelivered. Returns true if any were recorded. */
 bool loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
                          struct loss_list *undelivered);
 

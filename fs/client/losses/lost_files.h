@@ -17,12 +17,12 @@ struct lost_files {
     /* Ids of the files reported as lost (rules/reported_lost_files.h); empty while any loss is
      * unacknowledged. */
     struct buf files;
-    struct buf
-        torn; /* sorted ids of new files that a power cut left incomplete (rules/torn_files.h) */
+    /* Sorted ids of new files that a power cut left incomplete (rules/torn_files.h). */
+    struct buf torn;
 };
 
-/* Reads the cluster's lists of lost data, once no node is searching for torn files. No call may be
- * in progress. The caller frees *ret. */
+/* Reads the cluster's lists of lost data, once no node is searching for files that a power cut left
+ * incomplete. No other request may be in progress on the connection. The caller frees *ret. */
 void lost_files_read(struct store_client *client, struct lost_files *ret);
 void lost_files_free(struct lost_files *lost);
 static inline bool lost_files_are_none(const struct lost_files *lost)
@@ -34,8 +34,8 @@ static inline bool lost_files_are_none(const struct lost_files *lost)
  * data that `io` reads. */
 bool lost_files_have_torn(const struct lost_files *lost, struct store_io *io,
                           const struct toystore_op *file);
-/* Returns true if an open file is torn, or lacks a chunk or an extent page because of an
- * acknowledged loss. Sends no request if `lost` is empty. */
+/* Returns true if a power cut has left an open file incomplete, or the file lacks a chunk or an
+ * extent page because of an acknowledged loss. Sends no request if `lost` is empty. */
 bool lost_files_have_data(const struct lost_files *lost, struct store_io *io,
                           struct vfs_file *file);
 /* Returns true if `failed`, a call for the entry `name` of `directory`, has failed because that
@@ -49,8 +49,9 @@ bool lost_files_list_record(const struct lost_files *lost, const struct toystore
 /* Returns true if the file `name` in `directory` is unreadable because of an acknowledged loss. */
 bool lost_files_have(const struct lost_files *lost, struct store_io *io, struct vfs_node *directory,
                      const char *name);
-/* Returns true if files are listed as lost and all losses are acknowledged. Use it after a read has
- * found a corrupt record whose key is unknown. No call may be in progress. */
+/* Returns true if a corrupt record whose key is unknown can be put down to an acknowledged loss:
+ * some files are listed as lost, and all losses are acknowledged. No other request may be in
+ * progress on the connection. */
 bool lost_files_have_all(const struct lost_files *lost);
 
 #endif

@@ -17,10 +17,11 @@ struct staged {
 
 struct journal {
     uint32_t mirror, base_cut;
-    /* Id of the mirror snapshot being applied. 0 only marks a rollback to `base_cut`, and
-     * journal_decode() rejects it. */
+    /* Id of the source's snapshot that the receiver is applying. 0 only marks a rollback to the
+     * last received one (`base_cut`), and journal_decode() rejects it. */
     uint32_t cut;
-    /* A struct staged for each staged file; zeroed, or from journal_new_staged(). */
+    /* A struct staged for each file prepared in the receiver's staging directory; zeroed, or from
+     * journal_new_staged(). */
     struct scratch_rows staged;
 };
 
@@ -33,7 +34,8 @@ void journal_encode(const struct journal *journal, const struct scratch_buf *pla
 /* Decodes a mirror's journal, and sets *ret_plan_at to the offset of its plan of changes. Returns
  * false if the bytes are malformed. The caller frees ret->staged whatever the result. */
 bool journal_decode(const struct scratch_buf *bytes, struct journal *ret, uint64_t *ret_plan_at);
-/* Decodes only the fields `mirror` and `base_cut` of a journal. Returns false if malformed. */
+/* Decodes only the start of a receiver's journal: the mirror's id, and the id of the last received
+ * snapshot (`base_cut`). Returns false if malformed. */
 bool journal_decode_head(struct slice bytes, struct journal *ret);
 
 #endif

@@ -23,10 +23,11 @@
  * snapshot, and holds those snapshots until overlay_close(). Snapshots newer than `at_us` are not
  * used, unless it is 0. */
 void overlay_open(struct store_io *io, const char *top, uint64_t at_us);
-/* Like overlay_open() followed by overlay_stat_top(). Opens none if the top is unreadable, which
- * spares a command the further timeouts of an outage. */
+/* Calls overlay_open(), and reads the attributes of `top` into `reply`. Opens no overlay if `top`
+ * is unreadable, which spares a command the further timeouts of an outage. */
 void overlay_open_top(struct store_io *io, const char *top, uint64_t at_us, struct reply *reply);
-/* Like overlay_open(), with the given snapshots, which the caller keeps from being released. */
+/* Like overlay_open(), but reads the mirror targets from the snapshots in `cuts`, which the caller
+ * keeps from being released. */
 void overlay_open_with(struct store_io *io, const char *top, const struct received_cuts *cuts);
 /* Frees the overlay of `io`, if any. No node from its snapshots may still be referenced. */
 void overlay_close(struct store_io *io);
@@ -41,10 +42,12 @@ void overlay_announce(const struct store_io *io);
 
 /* Like vfs_stat() of the overlay's top directory, but blocks. `reply` must be zeroed. */
 void overlay_stat_top(struct store_io *io, struct reply *reply);
-/* Like overlay_stat_top(), for the top directory or one above it, by its path in the store. */
+/* Reads into `reply` the attributes of `path`, the store path of the overlay's top directory or of
+ * one above it. Blocks, like overlay_stat_top(). */
 void overlay_stat_path(struct store_io *io, const char *path, struct reply *reply);
-/* Applies the overlay to a completed page of vfs_list() for `directory`, whose path below the top
- * is `path`. May turn the page into an error. Does nothing if `io` has no overlay. */
+/* Edits a completed page of vfs_list() for `directory` so that it hides a mirror's partly applied
+ * changes. `path` is the directory's path below the overlay's top. May turn the page into an error.
+ * Does nothing if `io` has no overlay. */
 void overlay_edit_page(struct store_io *io, struct vfs_node *directory, const char *path,
                        struct reply *page);
 /* Returns a number for the mirror snapshot from which `node` is read, or 0 if there is none. Two

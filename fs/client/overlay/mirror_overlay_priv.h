@@ -14,11 +14,12 @@ enum redirect_kind {
 };
 
 struct redirect {
-    struct redirect *next; /* next redirect, in path order */
+    struct redirect *next; /* the next replaced directory, in path order */
     enum redirect_kind kind;
     char *path; /* the replaced directory's path from the root of the store */
     struct reply directory;
-    /* Only for REDIRECT_CUT: */
+    /* The received snapshot from which the directory is read. This field and those below are set
+     * only for REDIRECT_CUT. */
     struct received_cut cut;
     struct store_io io;
     bool is_held;
@@ -26,7 +27,8 @@ struct redirect {
 
 struct overlay {
     char *top;
-    /* The mirror targets, without unfinished updates that a redirect hides. */
+    /* The directories that receive mirrors. Lists no unfinished update of one that is read from its
+     * snapshot. */
     struct receivers receivers;
     struct redirect *redirects;
 };

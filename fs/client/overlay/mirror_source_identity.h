@@ -15,13 +15,15 @@ struct source {
 uint64_t source_directory_id(const struct toystore_op *file);
 /* Returns a hash of a mirror source's cluster and directory, which is never 0. */
 uint64_t source_digest(const struct source *source);
-/* Returns true if the two are known to be different sources. */
+/* Returns true if `a` and `b` are known to be different mirror sources. */
 bool source_differs(const struct source *a, const struct source *b);
 
-/* Returns the --overwrite code that lets `source` replace the received snapshot with the id `cut`;
- * never 0. It is not valid for another source, or once another snapshot has been received. */
+/* Returns the confirmation code for `toystore mirror --overwrite` that lets `source` replace the
+ * received snapshot with the id `cut`; never 0. It is not valid for another source, or once another
+ * snapshot has been received. */
 uint32_t overwrite_code(const struct source *source, uint32_t cut);
-/* Parses the value of --overwrite. Returns 0 if it is NULL or malformed. */
+/* Parses the confirmation code given to `toystore mirror --overwrite`. Returns 0 if it is NULL or
+ * malformed. */
 uint32_t overwrite_code_parse(const char *text);
 
 struct source_record {
@@ -37,7 +39,8 @@ struct source_record {
 enum { SOURCE_RECORD_SIZE_MAX = TOYSTORE_KEY_SIZE_MAX + 200 };
 
 void source_record_encode(const struct source_record *record, struct buf *out);
-/* Returns false if the bytes are malformed. Ignores fields that a later version has appended. */
+/* Decodes a receiver's record of its mirror's source. Returns false if the bytes are malformed.
+ * Ignores fields that a later version has appended. */
 bool source_record_decode(struct slice bytes, struct source_record *ret);
 
 #endif

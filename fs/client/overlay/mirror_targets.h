@@ -35,7 +35,7 @@ struct receivers {
     struct map paths; /* path hash -> path of a mirror's target directory at its last run */
     /* Path hash -> path of the target's staging directory, which may not exist. */
     struct map staging_paths;
-    /* True if the maps lack a mirror target whose state file is corrupt or unreadable. */
+    /* True if a mirror target's path is unknown because its state file is corrupt or unreadable. */
     bool has_unreadable_path;
     struct application *applications;
     size_t application_count;
@@ -61,14 +61,15 @@ bool receivers_has_staging(struct receivers *receivers, struct vfs_node *directo
                            uint32_t mirror);
 
 /* Returns the path that a mirror's target has in its received snapshot, which `io` reads, or NULL.
- * The caller frees it. Searches the snapshot if the receiver is of a version that records no
+ * The caller frees it. Searches the snapshot if the receiver's release is too old to record the
  * path. */
 char *receivers_find_in_cut(struct receivers *receivers, struct store_io *io, uint32_t receiver);
-/* Returns the path at or below `top` that has this hash, or NULL. The caller frees it. */
+/* Searches at and below `top` for a mirror's directory, known only by the `hash` of its path.
+ * Returns the path, or NULL. The caller frees it. */
 char *receivers_search(struct receivers *receivers, uint32_t hash, const char *top);
-/* Returns the path that the directory `file`, which was at `path` in a mirror's snapshot, has in
- * receivers->io. Returns NULL unless that is above, at or below `top`. The caller frees the
- * result. */
+/* Finds a directory that may have been renamed: `file` is its FILEID, and `path` its path in a
+ * mirror's snapshot. Returns its path in receivers->io, or NULL unless that path is above, at or
+ * below `top`. The caller frees the result. */
 char *receivers_find_again(struct receivers *receivers, const char *path,
                            const struct toystore_op *file, const char *top);
 

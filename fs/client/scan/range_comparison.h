@@ -16,15 +16,15 @@ struct opened {
 /* Receives a range of data. `bytes` is NULL if the old file has the same data there. Returns false
  * to end the walk. */
 typedef bool range_fn(void *arg, uint64_t offset, uint64_t size, const uint8_t *bytes);
-/* Visits the data of `new` from `offset` on, in ascending order, and skips holes. old.reply may be
- * NULL. Unreadable data of `old` counts as different, except with DAMAGE_STOPS_COMPARISON. Returns
- * false if `visit` did. */
+/* Calls `visit` for each range of data of `new` from `offset` on, in ascending order, and tells it
+ * whether `old` has the same data there. Skips holes. old.reply may be NULL. Unreadable data of
+ * `old` counts as different, except with DAMAGE_STOPS_COMPARISON. Returns false if `visit` did. */
 bool ranges_walk(struct opened new, struct opened old, uint64_t offset, range_fn *visit, void *arg);
 /* Returns true if the files have the same size, data and holes. */
 bool ranges_are_equal(struct opened new, struct opened old);
 
-/* Returns a hash of a file's contents that reads no chunk, and that renames and links do
- * not change. It can be compared only with another fingerprint of the same file. */
+/* Returns a hash of a file's contents, computed without reading a chunk. Renames and links do not
+ * change the hash. It can be compared only with another fingerprint of the same file. */
 uint64_t ranges_fingerprint(struct opened file);
 
 #endif

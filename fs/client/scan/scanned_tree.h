@@ -36,8 +36,8 @@ struct scanned_tree {
     const char *path;     /* path of the tree's root, which may differ from `directory`; borrowed */
     struct vfs_node *top; /* the tree's root; NULL until it has been looked up */
     struct tree tree;     /* table of all entries; has only the root until scanned_tree_scan() */
-    /* The paths below the top of the corrupt files that the scan has hidden: as a set, and as a
-     * list of strings in which directories precede their entries. */
+    /* The set of corrupt files that the scan has omitted, by path below the tree's root.
+     * `corrupt_paths` has them as a list of strings in which directories precede their entries. */
     struct scratch_map corrupt;
     struct scratch_buf corrupt_paths;
 
@@ -51,17 +51,18 @@ struct scanned_tree {
     void (*on_failure)(struct scanned_tree *scanned, const char *path, const struct reply *reply);
     const void *owner;
 
-    /* The fields below are private. */
+    /* Cache of the directories' vfs nodes. Private, as are the fields below. */
     struct node_cache nodes;
-    struct scratch_map moves; /* entry of a renamed directory -> its new parent and name */
+    struct scratch_map moves; /* a renamed directory's index in `tree` -> new parent and name */
     struct tree_name names[NODE_CACHE_RESULTS];
     size_t name_count;
 };
 
-/* These open `directory` in a snapshot, or live with durable changes. `scanned` must not move. */
+/* Opens `directory` in the snapshot at `time_us`. `scanned` must not move. */
 void scanned_tree_open_snapshot(struct scanned_tree *scanned, struct store_client *client,
                                 const char *directory, uint64_t time_us,
                                 enum scanned_tree_damage damage);
+/* Opens `directory` in the current data, with durable changes. `scanned` must not move. */
 void scanned_tree_open_live(struct scanned_tree *scanned, struct store_client *client,
                             const char *directory, enum vfs_quotas quotas);
 /* Waits for background work, and frees `scanned`, which may be zeroed or closed. */
@@ -75,7 +76,8 @@ int scanned_tree_find(struct scanned_tree *scanned, const char *path, unsigned f
 /* Lists the whole tree into scanned->tree, except for the name `skipped` (or NULL) in its root.
  * Returns true if that name exists. */
 bool scanned_tree_scan(struct scanned_tree *scanned, const char *skipped);
-/* Replaces scanned->tree by `tree`, which has the same directories renumbered. Takes ownership. */
+/* Replaces scanned->tree by `tree`, which has the same directories under other entry indexes. Takes
+ * ownership of `tree`. */
 void scanned_tree_renumber(struct scanned_tree *scanned, const struct tree *tree);
 /* Builds a tree entry from a file's attributes. `directory` is its node; NULL for other types. */
 struct tree_entry scanned_entry_of(const struct stat *attr, struct vfs_identity identity,
@@ -90,7 +92,7 @@ struct tree_entry scanned_entry_of(const struct stat *attr, struct vfs_identity 
 /* Returns the vfs node of `entry`, which is a directory or the tree's root. */
 struct vfs_node *scanned_tree_node(struct scanned_tree *scanned, uint32_t entry);
 struct vfs_path scanned_tree_path(struct scanned_tree *scanned, uint32_t entry);
-/* Returns the path of the name `name` in a directory. The result borrows the name. */
+/* Returns the vfs path of `name` in the directory with entry index `directory`. Borrows `name`. */
 struct vfs_path scanned_tree_child(struct scanned_tree *scanned, uint32_t directory,
                                    const char *name);
 /* Records that the caller has renamed the directory `entry` to `name` in `parent`, so that later
@@ -115,15 +117,16 @@ void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const 
 /* Like scanned_tree_wait(), and then clears the reply. */
 void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                          uint32_t entry);
-/* These report a failed call on `path`, and exit the process: the first only if the cluster does
- * not answer, and the second always. */
+/* If a call on `path` has failed because the cluster does not answer, prints that and exits. */
 void scanned_tree_stop_at_outage(const struct scanned_tree *scanned, const char *path,
                                  const struct reply *reply);
+/* Prints why a call on `path` has failed, and exits the process. */
 [[noreturn]] void scanned_tree_stop(struct scanned_tree *scanned, const char *path,
                                     const struct reply *reply);
 /* Ends a walk on scanned->io, and exits the process if a failure has cut the walk short. */
 void scanned_tree_end_walk(struct scanned_tree *scanned, struct walk *walk);
-/* Reads the target of the symbolic link `entry`, which has been inspected. The caller frees it. */
+/* Returns the target of the symbolic link `entry`, whose node is in the reply `inspected`. The
+ * caller frees the result. */
 char *scanned_tree_read_link(struct scanned_tree *scanned, uint32_t entry,
                              const struct reply *inspected);
 

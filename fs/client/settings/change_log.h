@@ -20,13 +20,14 @@ struct logged_change {
 __attribute__((format(printf, 2, 3))) struct logged_change change_describe(const char *topic,
                                                                            const char *format, ...);
 
-/* Notifies the node's log that the change is about to be made, unless that has been done. Call it
- * just before the request that makes the change. If the command is killed from now on, the log
- * lists the change with an unknown outcome. `change` may be NULL, here and below. */
+/* Announces to the node, for the log of administrative changes, that `change` is about to be made,
+ * unless that has been done. Call it just before the request that makes the change. If the command
+ * is killed from now on, the log lists the change with an unknown outcome. `change` may be NULL,
+ * here and below. */
 void change_log_begin(struct remote *remote, struct logged_change *change);
-/* Reports the outcome of an announced change as an exit status, and waits at most two seconds for
- * the entry. Prints a warning if a change that was or may have been made is not in the log. Returns
- * `exit_status`. */
+/* Logs the outcome, given as an exit status, of a change that change_log_begin() has announced.
+ * Waits at most two seconds for the log entry to be stored. Prints a warning if a change that was
+ * or may have been made is not in the log. Returns `exit_status`. */
 int change_log_end(struct remote *remote, struct logged_change *change, int exit_status);
 
 #endif

@@ -6,8 +6,9 @@
 
 /* Returns true if the snapshot is known to include even the directories that have snapshots off. */
 bool snapshot_is_complete(struct remote *remote, uint64_t time_us);
-/* Prints that the directory `path` may lack files. Call this for each topmost directory of an
- * incomplete snapshot for which vfs_may_have_transient_files() is true. */
+/* Prints that a snapshot may lack files of the directory `path`, because snapshots were off there.
+ * Call this for each topmost directory of an incomplete snapshot for which
+ * vfs_may_have_transient_files() is true. */
 void omissions_print(const char *path);
 
 #endif

@@ -11,11 +11,13 @@
 struct purge_info_list;
 
 struct stored_settings {
-    /* The history settings and their list of snapshots, even under protocol version 4. */
+    /* The snapshot (history) settings, with the list of snapshots filled in even under protocol
+     * version 4. */
     struct history_settings settings;
     struct toystore_op version; /* version of the settings record; zero if the cluster has none */
     uint64_t wall_us, clock_us; /* the cluster's wall clock and logical clock */
-    /* Why the node cannot list the last minute's snapshot, with the remedy; or empty. */
+    /* Why the last minute's snapshot is not yet in the list of snapshots, and the remedy; or
+     * empty. */
     char delay[600];
 };
 

@@ -19,9 +19,10 @@ int snapshots_print_failure(enum toystore_status status, const char *text);
 /* Keeps the snapshot at `time_us` from expiring until the command ends, and makes the connection
  * read from it. Returns false after printing the cause and setting client->exit_status. */
 bool snapshot_hold_and_switch(struct store_client *client, uint64_t time_us);
-/* Takes an unnamed snapshot of now, holds it until the command ends, and switches the remote to it.
- * If the node falls back to the next full minute, prints the cause and waits. Returns false
- * with the reason in `why`, which is empty if history is off. */
+/* Takes an unnamed snapshot of now, holds it until the command ends, and makes the connection read
+ * from it. If the node can only offer the snapshot of the next full minute, prints the cause and
+ * waits for that. On failure, returns false with the reason in `why`, which is empty if history is
+ * off. */
 bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size);
 
 /* Like snapshot_take_and_switch(), but leaves it to the caller to explain a failure, and does not

@@ -22,11 +22,12 @@ bool stored_classes_read_from(struct store_client *client, const char *key,
 void stored_classes_free(struct stored_classes *stored);
 /* Returns false, after printing the cause, unless all members support classes. */
 bool cluster_has_classes(struct store_client *client);
-/* Sets a directory's storage class from the CLASS_SETTINGS values in `settings`, skipping those
- * that are CLASS_INHERITED. NULL removes the class. Returns an exit status. */
+/* Sets a directory's storage class from `settings`, which has one value per enum class_setting,
+ * skipping those that are CLASS_INHERITED. NULL removes the class. Returns an exit status. */
 int class_change(struct store_client *client, const char *path, const uint8_t *settings);
 /* Stores the storage class of the directory that `wanted` identifies, whatever its path is now. The
- * caller stores CLASS_SNAPSHOTS in the directories. Returns an exit status. */
+ * caller applies the class's snapshot setting to the directories themselves. Returns an exit
+ * status. */
 int class_set(struct store_client *client, const struct class_item *wanted);
 /* Prints that the directory has no class of its own, and returns EXIT_NO. */
 int class_complain_of_none(const char *path);

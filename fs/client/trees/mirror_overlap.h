@@ -11,9 +11,9 @@ bool mirror_is_at_or_above(const char *path, uint32_t hash);
  * receivers->outage. */
 bool mirror_is_at_or_below(struct receivers *receivers, const char *path, uint32_t hash);
 
-/* Checks that no receiver was moving files at, above or below the directory `top`, as `io` shows
- * it. Some files are then in its staging directory. Prints a refusal, and returns an exit status.
- */
+/* Checks that, in the data that `io` reads, no mirror is partly applied at, above or below the
+ * directory `top`; some files would then be in the mirror's staging directory. Prints a refusal,
+ * and returns an exit status. */
 int mirror_require_settled(struct store_io *io, struct vfs_node *top);
 
 #endif

@@ -10,8 +10,9 @@
  * `path` has no symbolic links. */
 int removal_check_mirrors(struct store_client *client, struct store_io *io, const char *path,
                           const char *shown);
-/* Refuses to remove a tree with an S3 bucket that has object versions below its `top`. Reads the
- * tree only if the store has bucket settings for a directory that is not at the top level. */
+/* Refuses to remove the tree `top` if a directory below it is an S3 bucket with object versions.
+ * Reads the tree only if the store has bucket settings for a directory that is not at the top
+ * level. */
 int removal_check_buckets(struct store_io *io, struct vfs_node *top, const char *shown);
 
 #endif

@@ -9,8 +9,8 @@ struct tree_removal {
     const char *path; /* the tree to remove, as a normalized key */
     bool takes_snapshot, waits;
 
-    /* The fields below are results. */
-    bool is_removed;               /* true once the path no longer exists */
+    /* Output, like the fields below: true once the path no longer exists. */
+    bool is_removed;
     char undo[SNAPSHOT_TEXT_SIZE]; /* time of the snapshot that can undo the removal, or empty */
     uint64_t freed;                /* number of names that this process has deleted */
 };

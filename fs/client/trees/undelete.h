@@ -10,15 +10,17 @@
 struct undelete_choice {
     /* The snapshot to restore from; NULL if none has the path. */
     const struct snapshot_info *snapshot;
-    /* The newest snapshot with the path; unless chosen, it has only part of the tree. */
+    /* The newest snapshot with the path. If it is not `snapshot`, it has only part of the tree. */
     const struct snapshot_info *newest;
-    /* The oldest and newest of the earlier snapshots that have further names, which may have been
-     * deleted on purpose. Both are NULL if none was found, and they are equal if one was found. */
+    /* The oldest and newest of the earlier snapshots that have files which the chosen one lacks,
+     * and which may have been deleted on purpose. Both are NULL if none was found, and they are
+     * equal if one was found. */
     const struct snapshot_info *oldest_fuller, *newest_fuller;
-    /* An earlier snapshot that could not be compared, and so may have further names; or NULL. */
+    /* An earlier snapshot that could not be compared with the chosen one, and so may have more
+     * files; or NULL. */
     const struct snapshot_info *unchecked;
-    /* True if the path is a directory, and there are still older snapshots that were not
-     * compared. */
+    /* True if the path is a directory, and still older snapshots, which may have more of its files,
+     * were not compared with the chosen one. */
     bool may_be_partial;
 };
 
@@ -28,7 +30,7 @@ int undelete_choose_snapshot(struct store_client *client, const struct snapshots
                              const char *path, struct undelete_choice *ret);
 
 struct undeletion {
-    const char *path;   /* the clean path to restore */
+    const char *path;   /* the normalized path to restore */
     uint64_t at_us;     /* time of the snapshot to restore from, which the caller must hold */
     const char *time;   /* the snapshot's time as text, for messages */
     bool expects_names; /* true with --missing: a name that already exists is not a failure */

@@ -36,7 +36,8 @@ struct revival {
     struct scratch_map links;
     struct sorter casualties[2];
 
-    /* The next fields hold the last quotas and storage classes of the snapshot's directories. */
+    /* True if the next fields were read: the last quotas and storage classes of the snapshot's
+     * directories. */
     bool knows_settings;
     struct stored_quotas quotas, removed_quotas;
     struct stored_classes classes, removed_classes;
@@ -49,13 +50,16 @@ struct revival {
     struct clone_totals totals;
     struct progress progress;
     struct name_counts restored, left_out;
-    bool has_uncounted; /* true if names beyond those in `left_out` may not have been restored */
-    unsigned failures;  /* number of failures, each already printed */
-    unsigned outages;   /* consecutive failures that indicate a cluster outage */
+    /* True if more names may have failed to be restored than `left_out` counts. */
+    bool has_uncounted;
+    unsigned failures; /* number of failures, each already printed */
+    unsigned outages;  /* consecutive failures that indicate a cluster outage */
 
-    /* The fields below describe the clone in progress. */
-    const char *below; /* path of the clone's root, relative to the restored tree */
-    struct list held;  /* struct clone_directory items that wait for their settings */
+    /* Path of the subtree that is being copied, relative to the restored tree. The fields below
+     * describe this copy too. */
+    const char *below;
+    /* New directories (struct clone_directory) that await a class, quota or S3 settings. */
+    struct list held;
     bool is_retry, is_done, is_woken;
 };
 
@@ -84,12 +88,12 @@ void revival_clone(struct revival *revival, struct store_io *io, const char *bel
 void revival_fail(struct revival *revival, const char *path, const struct reply *failure);
 
 /* ---- undelete_directories.c ---- */
-/* Reads the cluster's quotas and storage classes. A failure counts only if a directory is
- * restored. */
+/* Reads the cluster's quotas and storage classes. If that fails, the undelete fails only if it
+ * restores a directory. */
 void revival_read_settings(struct revival *revival);
 void revival_free_settings(struct revival *revival);
-/* Returns true if the directory at `path` in the store has settings for revival_settle() to
- * restore. */
+/* Returns true if the directory at `path` in the store has a storage class, a quota or S3 settings
+ * for revival_settle() to restore. */
 bool revival_has_settings(const struct revival *revival, const char *path,
                           const struct clone_directory *directory);
 /* Restores a new directory's storage class, or in the stage CLONE_BEFORE_ATTRIBUTES its quota and
@@ -98,8 +102,8 @@ void revival_settle(struct revival *revival, const struct clone_directory *direc
 /* Looks up the directories above the restored path, and creates the missing ones, marked as
  * unfinished. Returns the path's parent, or NULL after a failure. */
 struct vfs_node *revival_open_ancestors(struct revival *revival);
-/* Completes the unfinished directories above the restored path, unless the undelete has failed, and
- * frees revival->ancestors. */
+/* Gives the directories that were recreated above the restored path their settings and attributes,
+ * unless the undelete has failed, and frees revival->ancestors. */
 void revival_close_ancestors(struct revival *revival);
 
 /* ---- undelete_links.c ---- */

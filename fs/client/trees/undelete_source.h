@@ -12,7 +12,8 @@
 
 struct undelete_source {
     uint64_t time_us; /* time of the snapshot that is read */
-    /* The removed tree in that snapshot's trash; NULL if it is read at its own path. */
+    /* The removed tree in the trash of the snapshot `time_us`; NULL if the tree is read at its
+     * original path. */
     struct vfs_node *top;
     size_t top_path_size; /* length of the path that the tree had before its removal */
     /* True if `rm -r` failed to snapshot the tree in the trash, so its last changes may be
@@ -20,14 +21,15 @@ struct undelete_source {
     bool may_be_outdated;
 };
 
-/* Returns the size of the longest prefix of `path` for whose removal `toystore rm -r` has taken the
- * snapshot `time_us`, or 0. */
+/* If `toystore rm -r` took the snapshot `time_us` before removing `path` or a directory above it,
+ * returns the length of the longest such removed path; otherwise 0. */
 size_t undelete_removed_prefix(const struct history_settings *settings, uint64_t time_us,
                                const char *path);
 
-/* Opens `io` for the source of `path` in the snapshot `time_us`. Takes the trash snapshot first if
- * a killed command has left it due. Returns an exit status; after a failure, which it prints, `io`
- * is not open. Closing `io` frees the source. */
+/* Opens `io` on the snapshot from which to restore `path`: `time_us`, or the later one that `rm -r`
+ * took of the tree in the trash. Takes that later snapshot first if a killed command still owes it.
+ * Returns an exit status; after a failure, which it prints, `io` is not open. Closing `io` frees
+ * the source. */
 int undelete_source_open(struct store_client *client, uint64_t time_us, const char *path,
                          struct store_io *io, struct undelete_source *ret);
 

@@ -16,9 +16,10 @@ struct undo_snapshot {
     char why[600];                 /* why the removal goes ahead without an undo */
 };
 
-/* Takes and keeps the snapshot for the removal of `path`, or waives it. Unless `trash_id` is 0,
- * the tree that gets this id is then due for a trash snapshot (rules/trash_snapshot_holds.h).
- * Returns an exit status; a failure, which it prints, means that the connection is lost. */
+/* Takes and keeps a snapshot that can undo the removal of `path`, or goes without one after a
+ * lasting obstacle. Unless `trash_id` is 0, the tree that gets this id in the trash then needs a
+ * second snapshot there (rules/trash_snapshot_holds.h). Returns an exit status; a failure, which it
+ * prints, means that the connection is lost. */
 int undo_snapshot_take(struct store_client *client, const char *path, uint64_t trash_id,
                        struct undo_snapshot *ret);
 /* Releases the undo snapshot of a removal that has changed nothing. If this fails, the snapshot

@@ -14,7 +14,7 @@ struct directory_queue {
     struct scratch scratch;
     struct scratch_array paths; /* paths of the overflowed directories, each preceded by its size */
     uint64_t next_path;
-    char problem[300]; /* why a directory has been left out, or empty */
+    char problem[300]; /* why a queued directory had to be skipped, or empty */
 };
 
 void directory_queue_init(struct directory_queue *queue);

@@ -26,7 +26,7 @@ struct census {
     struct vfs_node *top;
     struct scratch_map objects; /* inode number -> state of each file and directory found */
     uint64_t uncopied;          /* number of files and directories not yet noted as copied */
-    char *doubt_path;           /* a directory whose files the list may have missed, or NULL */
+    char *doubt_path;           /* a directory whose files may not all have been found, or NULL */
     char *doubt_cause;
 };
 
@@ -38,8 +38,8 @@ void census_take(struct census *ret, struct store_io *io, struct vfs_node *top);
 void census_note_copied(struct census *census, uint64_t inode);
 /* Prints each file that the copy lacks although it has stayed in the tree, with its path below
  * `top`. If that cannot be determined, prints where files may be missing. Returns the number of
- * these failures, which is not 0 if the store or the scratch space has failed. Takes the second
- * census only if the copy lacks an object of the first. */
+ * these failures, which is not 0 if the store or the scratch space has failed. Lists the tree again
+ * only if the copy lacks a file or directory that census_take() found. */
 unsigned census_report_missed(struct census *census);
 void census_free(struct census *census);
 

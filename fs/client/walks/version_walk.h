@@ -11,12 +11,13 @@ struct version_walk {
     struct store_io *io;
     /* Called for each key that has a version list. A failure to read it is in `reply`. */
     void (*on_key)(struct version_walk *walk, const struct reply *reply);
-    /* Called before and after the keys of each bucket. Each may be NULL. */
+    /* Called before the keys of each bucket, as `after_bucket` is after them. Each may be NULL. */
     void (*before_bucket)(struct version_walk *walk);
     void (*after_bucket)(struct version_walk *walk);
     void *arg;
 
-    /* The next fields describe the current bucket and key, for the callbacks to read. */
+    /* The bucket that is being visited. This field and the next ones are for the callbacks to
+     * read. */
     struct vfs_node *bucket;
     const char *bucket_name;
     const char *directory; /* the walk's root within the bucket; "" if it covers all keys */
