@@ -49,7 +49,7 @@ struct admission {
     enum admission_server server;
     const char *certificate_option;
     char *passwords[SECRETS_MAX]; /* the password derived from each cluster secret */
-    /* For each cluster secret, the key from which limited passwords are derived
+    /* For each cluster secret, the key from which the passwords with restricted access are derived
      * (secret_of_rights()). */
     char *rights[SECRETS_MAX];
     unsigned password_count; /* entries in `passwords` and `rights`; 0: no password is required */

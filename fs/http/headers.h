@@ -26,7 +26,7 @@ enum range_wants range_read(struct slice header, uint64_t size, struct range *re
 /* ---- ETag, If-Match, If-None-Match ---- */
 
 enum { TAG_SIZE = 64 };
-/* Formats the entity tag of a version, including its quotes. */
+/* Formats a file's version as its ETag, including the quotes. */
 void tag_write(const struct toystore_op *version, char ret[TAG_SIZE]);
 /* Returns true if the header lists the ETag `tag` or is `*`. A weak tag matches only with
  * `weakly`. */
@@ -41,7 +41,8 @@ enum tags_name {
  * TAGS_VERSION. */
 enum tags_name tags_read(struct slice header, struct toystore_op *ret);
 
-/* Returns true if the header is `*`, a list of ETags, or one version without its quotes. */
+/* Returns true if an If-Match or If-None-Match header is `*`, a list of ETags, or one file version
+ * written as an ETag without quotes. */
 bool tags_well_formed(struct slice header);
 
 /* ---- Last-Modified, If-Modified-Since, If-Unmodified-Since ---- */

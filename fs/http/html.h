@@ -11,8 +11,8 @@
 /* Appends untrusted text. Invisible characters appear as [U+202E], and bytes that are not UTF-8 as
  * [0xFF], so that one name cannot pass for another. */
 void html_add_text(struct buf *out, const char *text);
-/* Appends the start of a link, whose target is `before` and the encoded `name`. The markup `after`
- * continues the target, and must close the attribute. */
+/* Appends `<a href="`, then `before`, the percent-encoded `name` and `after`. `after` is markup,
+ * and must close the attribute. */
 void html_add_link(struct buf *out, const char *before, const char *name, const char *after);
 void html_add_size_cell(struct buf *out, uint64_t size);
 void html_add_time_cell(struct buf *out, time_t at);
@@ -20,7 +20,7 @@ void html_add_time_cell(struct buf *out, time_t at);
  * be in that directory. */
 void html_add_breadcrumbs(struct buf *out, const char *directory);
 
-/* Appends `template` up to `mark`, and advances *template past the mark. */
+/* Appends `template` up to the placeholder text `mark`, and advances *template past it. */
 void html_add_until(struct buf *out, struct slice *template, const char *mark);
 /* Replies with the HTML `text`, under a Content-Security-Policy that allows only the scripts and
  * styles of `page`. */

@@ -17,11 +17,12 @@ struct multipart {
     size_t delimiter_size;
 };
 
-/* Returns false unless the Content-Type `type` is multipart/form-data with a valid boundary. */
+/* Sets up *ret with the boundary from the Content-Type `type`. Returns false unless that is
+ * multipart/form-data with a valid boundary. */
 bool multipart_begin(struct multipart *ret, struct slice type);
 /* Consumes the start of the body, through the first delimiter. */
 bool multipart_skip_preamble(const struct multipart *multipart, struct slice *rest);
-/* Returns true if the delimiter that precedes `text` was the last one. */
+/* Returns true if `text`, the bytes after a boundary delimiter, shows that no part follows. */
 bool multipart_is_end(struct slice text);
 /* After a delimiter, consumes the rest of its line, the part's headers and the empty line. */
 bool multipart_take_headers(struct slice *rest, struct slice *ret_headers);

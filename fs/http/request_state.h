@@ -117,8 +117,8 @@ void exchange_submit(struct exchange *exchange, const struct toystore_request *r
 void exchange_submit_done(struct exchange *exchange);
 
 /* ---- access_control.c ---- */
-/* Checks the request's host, origin, password and scope. Returns false, with the error response
- * set, if the request is refused. */
+/* Checks the request's Host and Origin headers, its password, and whether that password allows the
+ * request. Returns false, with the error response set, if the request is refused. */
 bool admission_check(const struct admission *admission, struct exchange *exchange);
 
 /* ---- file_requests.c ---- */

@@ -13,15 +13,16 @@ void supervision_retry(int failed);
 enum { SUPERVISION_GIVES_UP = 100 };
 
 /* For root, runs the package's fs/service/register-mount, if it is installed, and waits for it.
- * That script starts the supervisor of an fstab line. With `leaves_session` it also moves this
- * process out of its login session, so call it before the watchdog is forked. */
+ * That script starts the service that remounts an fstab line after a failure. With `leaves_session`
+ * it also moves this process out of its login session, so call it before the watchdog is forked. */
 void supervision_register(char *mountpoint, bool leaves_session);
 
-/* If a supervisor watches this mount point, creates its marker, and locks it until this process
- * ends. Returns the marker's descriptor, which must stay open, or -1 without a supervisor. */
+/* If the remount service watches this mount point, creates the marker file on which it waits, and
+ * locks that until this process ends. Returns the file's descriptor, which must stay open, or -1
+ * without the service. */
 int supervision_begin(const char *mountpoint);
-/* Asks the supervisor for a new mount although this process unmounts. Does nothing if `reason` is
- * empty or `marker` is -1. */
+/* Asks the remount service to mount again although this process unmounts. `marker` comes from
+ * supervision_begin(). Does nothing if `reason` is empty or `marker` is -1. */
 void supervision_note_failure(int marker, const char *reason);
 
 #endif

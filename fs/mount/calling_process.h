@@ -17,11 +17,12 @@ enum caller_state caller_state(uint32_t thread);
 /* Returns true if the contents of /proc/PID/status show a fatal signal. */
 bool status_is_killed(const char *status);
 
-/* These three return, from /proc, a thread's process, a process's parent, and its number of
- * threads. They return 0 if /proc does not show the thread or process, for example because it has
- * ended. */
+/* Returns the id of the thread's process, or 0 if /proc does not show the thread, for example
+ * because it has ended. */
 uint32_t process_of(uint32_t thread);
+/* Returns the id of the process's parent, or 0 if /proc does not show the process. */
 uint32_t process_parent(uint32_t process);
+/* Returns the process's number of threads, or 0 if /proc does not show the process. */
 uint32_t process_thread_count(uint32_t process);
 
 bool process_has_ended(uint32_t process);
@@ -32,8 +33,8 @@ struct caller_progress {
     uint32_t thread;
     uint64_t ran_ns; /* the thread's CPU time at the first caller_has_resumed(); 0: unknown */
 };
-/* Returns true if the thread has certainly run since the reply woke it: it sleeps again, has ended,
- * or has used CPU time since the first call. */
+/* Returns true if the thread has certainly run since the reply to its FUSE request woke it: it
+ * sleeps again, has ended, or has used CPU time since this function was first called for it. */
 bool caller_has_resumed(struct caller_progress *caller);
 
 /* Returns true if /proc shows `gid` among the thread's supplementary groups. */
@@ -42,8 +43,8 @@ bool caller_is_in_group(uint32_t thread, uint32_t gid);
 /* Returns true if the kernel is closing the thread's files because it has exited or was killed. */
 bool caller_is_exiting(uint32_t thread);
 
-/* Returns fs_program_hash() of the name of the thread's process, which an exec sets, or 0 if /proc
- * does not show it. */
+/* Returns a hash (fs_program_hash()) of the name of the program that the thread's process runs, or
+ * 0 if /proc does not show it. An exec changes that name. */
 uint64_t caller_program(uint32_t thread);
 /* Gets the inode number of the thread's descriptor `fd`, without a request to its file system.
  * Errors: -EBADF if the descriptor is closed; others if /proc does not show the number, as before

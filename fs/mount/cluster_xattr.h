@@ -7,8 +7,9 @@
 
 #define IDENTITY_XATTR "toystore.mount"
 
-/* Returns the attribute's JSON for the inode with that number, from local memory; the caller frees
- * it. `secret_file` may be NULL. Returns NULL if the node has no status to report. */
+/* Returns the value of the extended attribute toystore.mount for the inode `ino`: JSON that
+ * identifies the cluster behind the mount, built from local memory. The caller frees it.
+ * `secret_file` may be NULL. Returns NULL if the node has no status to report. */
 char *identity_json(struct toystore *node, const char *secret_file, uint64_t ino);
 
 #endif

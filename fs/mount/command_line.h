@@ -15,10 +15,12 @@ struct mount_options {
     struct toystore_config config;
     struct options_more more;
     const char *mountpoint;
-    const char *source;       /* the mount's source, the first column of fstab; NULL: not given */
-    const char *namespace;    /* the mount namespace given with -N; NULL: this process's own */
-    const char *stray_switch; /* an operand such as "off" that follows a flag; NULL: none */
-    char *root;               /* the store's directory to mount (--root); NULL: the whole store */
+    const char *source;    /* the mount's source, the first column of fstab; NULL: not given */
+    const char *namespace; /* the mount namespace given with -N; NULL: this process's own */
+    /* A word such as "off" in `--flag off`, which counts as an operand and not as the flag's value;
+     * kept for a warning. NULL: none. */
+    const char *stray_switch;
+    char *root; /* the store's directory to mount (--root); NULL: the whole store */
     bool foreground, debug, fake, sloppy, verbose, allow_other;
     enum locks_where locks;
     bool remount;
@@ -26,7 +28,7 @@ struct mount_options {
     /* True if the remount asks to restart the serving process (a handover) instead of changing
      * flags. */
     bool restart;
-    bool ask_always; /* true with -o cache=none */
+    bool ask_always; /* true with -o cache=none: every read goes to the replicas */
     bool show_conflicts, acl;
     bool small_numbers; /* true with -o inode32: report 32-bit inode numbers */
     bool exports;
@@ -48,7 +50,8 @@ enum parse_result { PARSE_GO, PARSE_DONE, PARSE_WRONG };
  * is the file to read in place of that of --config. */
 enum parse_result mount_options_parse(struct mount_options *options, int argc, char **argv,
                                       const char *config_copy, char *error, size_t error_size);
-/* Like options_warn(), and also for the options that only a mount has. */
+/* Calls `warn` for each option that is valid, but probably not what the user meant: those of
+ * options_warn(), and those that only a mount has. */
 void mount_options_warn(const struct mount_options *options, options_warning_fn *warn, void *arg);
 /* Returns the comma-separated option string for libfuse, which the caller frees. */
 char *mount_options_fuse(const struct mount_options *options);

@@ -30,8 +30,9 @@ void mount_losses_update(struct mount_losses *losses);
 bool mount_losses_save(struct mount_losses *losses, bool *ret_has_lost);
 /* Records that an earlier process of this mount has lost data. */
 void mount_losses_inherit(struct mount_losses *losses);
-/* Reports all that is still unpublished as lost, and waits a few seconds for the delivery. The node
- * may have stopped. Returns true if this mount has ever lost data. */
+/* Reports all file changes that are still not stored in the cluster as lost, and waits a few
+ * seconds for the reports' delivery. The node may have stopped. Returns true if this mount has ever
+ * lost data. */
 bool mount_losses_end(struct mount_losses *losses, struct session *session);
 
 #endif

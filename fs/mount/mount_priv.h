@@ -42,8 +42,9 @@ void log_line(void *arg, int level, const char *line);
 
 /* ---- mount_node.c ---- */
 
-/* Starts the node and joins the cluster, again on other ports if its own belong to a storage node.
- * Returns 0, or a negative errno with a message in `error`. Any of `signals` cancels it. */
+/* Starts the node and joins the cluster. Starts again on other ports if the chosen ones turn out to
+ * belong to a storage node that is down. Returns 0, or a negative errno with a message in `error`.
+ * Any of `signals` cancels the start. */
 int mount_node_join(struct mount *mount, const sigset_t *signals, char *error, size_t error_size);
 /* Stops and frees the node and its servers, also after a failed start. */
 void mount_node_free(struct mount *mount);

@@ -21,21 +21,25 @@ struct mounted_snapshot_config {
     struct fs_memory *memory;
     uint64_t top;      /* node id of the snapshot's directory in .toystore/at */
     struct slice name; /* name of the snapshot's directory in .toystore/at */
-    /* The snapshot's number in node ids, from 1 to MOUNTED_SNAPSHOTS_MAX; reused when the view is
-     * freed. */
+    /* The number that FUSE node ids contain for this snapshot, from 1 to MOUNTED_SNAPSHOTS_MAX;
+     * reused after mounted_snapshot_free(). */
     unsigned number;
-    uint32_t serial; /* serial number of this view, which unlike `number` is never reused */
+    /* Serial number of this mounted snapshot, which unlike `number` is never reused. */
+    uint32_t serial;
 };
 
 struct mounted_snapshot *mounted_snapshot_new(const struct mounted_snapshot_config *config);
-/* Frees the view, which must be idle. Does not release its hold on the snapshot. */
+/* Frees the mounted snapshot, which must be idle. Does not release the hold that keeps the snapshot
+ * from expiring. */
 void mounted_snapshot_free(struct mounted_snapshot *view);
 struct fs *mounted_snapshot_fs(const struct mounted_snapshot *view);
 bool mounted_snapshot_gone(const struct mounted_snapshot *view);
-/* Returns true if the view has no FUSE request, and no request for a hold, in progress. */
+/* Returns true if the mounted snapshot has no FUSE request in progress, and no request for a hold
+ * that keeps it from expiring. */
 bool mounted_snapshot_idle(const struct mounted_snapshot *view);
 
-/* These count a FUSE request in the view as begun and as ended. The view is not idle in between. */
+/* Counts a FUSE request in the mounted snapshot, which is then not idle until
+ * mounted_snapshot_request_end(). */
 void mounted_snapshot_request_begin(struct mounted_snapshot *view);
 void mounted_snapshot_request_end(struct mounted_snapshot *view);
 
@@ -43,9 +47,9 @@ void mounted_snapshot_request_end(struct mounted_snapshot *view);
  * fails, reads go on without it, and a later call tries again. */
 void mounted_snapshot_hold(struct mounted_snapshot *view);
 void mounted_snapshot_unhold(struct mounted_snapshot *view);
-/* If the snapshot's hold is being taken, returns true and calls `done` when that has succeeded or
- * failed. Otherwise, or if an earlier attempt has failed, returns false and does not call
- * `done`. */
+/* If the hold that keeps the snapshot from expiring is being taken, returns true and calls `done`
+ * when that has succeeded or failed. Otherwise, or if an earlier attempt has failed, returns false
+ * and does not call `done`. */
 bool mounted_snapshot_wait_hold(struct mounted_snapshot *view, void (*done)(void *arg, int error),
                                 void *arg);
 
@@ -57,8 +61,8 @@ uint64_t mounted_snapshot_kernel_node(const struct mounted_snapshot *view, uint6
 /* Returns the inode number that this snapshot shows for the file `ino`. It differs in each
  * snapshot, or cp and diff would take two versions for one file. */
 uint64_t mounted_snapshot_ino(const struct mounted_snapshot *view, uint64_t ino);
-/* Returns the generation number to give the kernel for `node` in this view. It distinguishes a file
- * handle from one of an earlier view with the same number. */
+/* Returns the inode generation to give the kernel for `node` in this snapshot. It distinguishes an
+ * NFS file handle from one of an earlier snapshot that had the same number in node ids. */
 uint32_t mounted_snapshot_generation(const struct mounted_snapshot *view, uint64_t node,
                                      uint32_t generation);
 

@@ -18,21 +18,24 @@
 
 /* Opens /proc. Call it before any thread changes its mount namespace. */
 void proc_prepare(void);
-/* Returns the descriptor that these functions use, or -1, for a thread that closes all others. */
+/* Returns this module's descriptor of /proc, or -1. A thread that closes all descriptors must keep
+ * this one. */
 int proc_descriptor(void);
 
 /* Returns true if reading `path`, relative to /proc, takes no lock that an exec holds. */
 bool proc_is_wait_free(const char *path);
-/* Lets the calling thread use all of /proc. The event loop must never wait for that thread, and a
- * request must stop waiting once the thread has stalled. */
+/* Lets the calling thread open the files of /proc that block while their process is in an exec. The
+ * event loop must never wait for that thread, and a request must stop waiting once the thread has
+ * stalled. */
 void proc_allow_waiting(void);
 
 /* Opens `path`, relative to /proc, for reading. Returns -1 or NULL and sets errno on failure. */
 int proc_open(const char *path);
 FILE *proc_fopen(const char *path);
 DIR *proc_opendir(const char *path);
-/* Like readlink(2) and stat(2), for a path relative to /proc. */
+/* Like readlink(2), for a path relative to /proc. */
 ssize_t proc_readlink(const char *path, char *ret_target, size_t size);
+/* Like stat(2), for a path relative to /proc. */
 int proc_stat(const char *path, struct stat *ret);
 
 /* True if /proc numbers processes as FUSE requests do. It does not when it is missing, or when it

@@ -14,9 +14,9 @@ struct mount_flags {
 void mount_flags_apply(struct mount_flags *flags, const char *word);
 
 struct mount_options;
-/* Changes the flags that `options` name and keeps all others, or asks for a handover and waits for
- * its end. The options that the mount was started with cannot change. Returns 0, or -errno with a
- * message in `error`. */
+/* Remounts: changes the mount flags that `options` name and keeps all others, or asks for the mount
+ * to move to a new process and waits for that. The options that the mount was started with cannot
+ * change. Returns 0, or -errno with a message in `error`. */
 int remount_run(const struct mount_options *options, char *error, size_t error_size);
 
 #endif

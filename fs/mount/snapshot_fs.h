@@ -18,9 +18,9 @@ void snapshot_fs_free(struct snapshot_fs *snapshots);
 
 /* Routes a raw FUSE request to its snapshot; call it for each request. If the request concerns a
  * snapshot, points ops->fs and ops->view at that snapshot until snapshot_fs_leave(), and translates
- * the node in the request. Returns 0, or the size of an answer to send instead: the request would
- * change the snapshot, asks for a lock, comes after the snapshot is gone, or needs one view too
- * many. */
+ * the node in the request. Returns 0, or the size of a reply in `ret_answer` to send instead: the
+ * request would change the snapshot, asks for a lock, comes after the snapshot is gone, or would
+ * put too many snapshots in use. */
 size_t snapshot_fs_enter(struct snapshot_fs *snapshots, struct ops *ops, void *bytes, size_t size,
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE]);
 void snapshot_fs_leave(struct snapshot_fs *snapshots, struct ops *ops);
@@ -30,15 +30,17 @@ bool snapshot_fs_has(struct fs *present, uint64_t node);
 /* Returns the snapshot view that contains `node`, or whose directory in .toystore/at is `node`;
  * NULL if there is none. */
 struct mounted_snapshot *snapshot_fs_view_of(const struct snapshot_fs *snapshots, uint64_t node);
-/* Handles the FORGET of any node. With -o export, a node without a handle record is kept. */
+/* Handles a FUSE FORGET, in a snapshot or the live files. With -o export, it is postponed for an
+ * inode whose NFS handle could not be resolved once the inode is forgotten. */
 void snapshot_fs_forget(struct snapshot_fs *snapshots, uint64_t node, uint64_t count);
 
-/* Holds the snapshots that are in use, releases the others, and frees views that have long been
- * idle. Call this about once a second. `device` is the minor device number of the mount. The
- * thread of `scans` reads /proc, so no request may wait for that queue. */
+/* Keeps the snapshots that are in use from expiring, lets the others expire again, and frees the
+ * state of those that have long been idle. Call this about once a second. `device` is the minor
+ * device number of the mount. The thread of `scans` reads /proc, so no request may wait for that
+ * queue. */
 void snapshot_fs_sweep(struct snapshot_fs *snapshots, unsigned device,
                        struct invalidate_queue *scans);
-/* Returns true if mounted_snapshot_idle() holds for every snapshot view. */
+/* Returns true if no mounted snapshot has a request in progress (mounted_snapshot_idle()). */
 bool snapshot_fs_is_idle(const struct snapshot_fs *snapshots);
 /* Writes the idle views for a handover, or reads them after the state of the live file system. The
  * next sweep takes their holds. */

@@ -15,7 +15,8 @@ struct subdir_view {
     /* Descriptor of the private mount namespace in which the whole store is mounted; set by
      * subdir_begin(). */
     int hidden;
-    /* Runs after the directory's lookup, before any program can reach it. False fails the mount. */
+    /* Restricts the mount to `directory`. Runs after the kernel has looked that up, before any
+     * program can reach it. Returning false fails the mount. */
     bool (*confine)(void *arg);
     void *arg;
 };

@@ -5,13 +5,13 @@
 
 #include "base/base.h"
 
-/* Forks the watchdog. Call it on the main thread, before other threads exist. Returns 0 or
- * -errno. */
+/* Forks the watchdog, a process that aborts the FUSE connection if this one dies. Call it on the
+ * main thread, before other threads exist. Returns 0 or -errno. */
 int watchdog_start(void);
 /* Sends the watchdog the mount's minor device number, which is also the name of its connection. */
 void watchdog_set_device(unsigned device);
-/* Ends the watchdog, so that the connection outlives this process. No thread may be in a call to
- * the mount or to the FUSE device from then on. */
+/* Ends the watchdog process, so that the FUSE connection is not aborted when this process exits. No
+ * thread may be in a call to the mount or to the FUSE device from then on. */
 void watchdog_stop(void);
 
 #endif

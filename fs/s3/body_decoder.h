@@ -37,7 +37,7 @@ struct s3_payload {
     /* The digests that the client has sent; kind NONE where it sent none. */
     struct s3_checksum expected_md5, expected_sha256, expected_checksum;
 
-    /* Verifies chunk signatures; its scope is NULL unless the chunks are signed. */
+    /* Verifies the signatures of an aws-chunked body; `signer.scope` is NULL if it has none. */
     struct s3_signer signer;
     uint64_t chunk_left;
     char chunk_signature[2 * S3_SHA256_SIZE];
@@ -61,7 +61,8 @@ bool s3_payload_begin(struct s3_payload *payload, struct s3_head *head,
  * state S3_PAYLOAD_PLAIN, `bytes` are the data, and `out` may be NULL. After an error, only freeing
  * is allowed. */
 enum s3_error s3_payload_feed(struct s3_payload *payload, struct slice bytes, struct buf *out);
-/* Returns false if s3_payload_feed() without `out` only counts the bytes. */
+/* Returns true if s3_payload_feed() must read the body's bytes, to remove framing or to compute a
+ * checksum; false if, without `out`, it only counts them. */
 bool s3_payload_reads_data(const struct s3_payload *payload);
 /* Finishes decoding at the end of the body, and sets `md5` and `checksum`. S3_OK means that the
  * body was complete, and matched every digest and signature. */

@@ -27,8 +27,9 @@ struct md5_request {
 
 /* Initializes a queue that computes the MD5 of uploads on up to half of the `processors`. */
 void md5_queue_init(struct md5_queue *queue, struct toystore *node, long processors);
-/* Does md5_add() for the request's input, and then calls its `done`, never before this returns. The
- * request, its stream and its data must stay valid and untouched until then. */
+/* Queues the request's data to be added to its running MD5 on a worker thread, and then calls its
+ * `done`, never before this returns. The request, its stream and its data must stay valid and
+ * untouched until then. */
 void md5_queue_add(struct md5_queue *queue, struct md5_request *request);
 
 #endif

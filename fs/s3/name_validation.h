@@ -14,7 +14,8 @@ bool s3_is_bucket_name(const char *name);
 /* The name that is appended to a directory object's key to form the hidden key that holds its
  * object lock (versions/directory_lock.c). */
 #define S3_STAND_IN_NAME ".toystore-directory-lock"
-/* Returns true if `name` is S3_STAND_IN_NAME, or names a directory with files that a mirror is
+/* Returns true if object keys may not contain `name`: it is the hidden name that holds a
+ * directory's object lock (S3_STAND_IN_NAME), or names a directory with files that a mirror is
  * still receiving. */
 bool s3_is_reserved_name(struct slice name);
 /* Drops the leading slashes of *key, and checks that the rest is a relative path, which may end
@@ -29,9 +30,9 @@ void s3_hex_encode(struct slice bytes, char *ret);
 /* Decodes hexadecimal `text` into `size` bytes at `ret`. Returns false unless `text` is exactly 2 *
  * size hexadecimal digits. */
 bool s3_hex_decode(struct slice text, uint8_t *ret, size_t size);
-/* These encode and decode base64, and append the result to `out`. Decoding requires the padding,
- * and accepts no whitespace. */
+/* Appends `bytes` to `out` in base64. */
 void s3_base64_encode(struct slice bytes, struct buf *out);
+/* Decodes base64, and appends the result to `out`. Requires the padding; accepts no whitespace. */
 bool s3_base64_decode(struct slice text, struct buf *out);
 /* Parses 2026-01-02T03:04:05Z, with an optional fraction, or 20260102T030405Z. */
 bool s3_time_parse(struct slice text, int64_t *ret_seconds);

@@ -15,9 +15,9 @@ struct s3_parking {
 };
 
 void s3_parking_init(struct s3_parking *parking, struct vfs_pool *pool);
-/* Takes over an idle vfs of the pool and a file that is open in it. Closes the file and returns the
- * vfs to the pool unless s3_parking_take() asks for them within a few seconds. After the node has
- * stopped, the file cannot be closed, and both stay. */
+/* Caches a multipart upload's open `file` and its idle `vfs` for the next part, and takes ownership
+ * of both. Closes the file and returns the vfs to the pool unless s3_parking_take() asks for them
+ * within a few seconds. After the node has stopped, the file cannot be closed, and both stay. */
 void s3_parking_put(struct s3_parking *parking, const char *upload_id, struct vfs *vfs,
                     struct vfs_file *file);
 /* Closes the files of all cached uploads now. */

@@ -21,11 +21,13 @@ struct orderly_stop {
 
 /* These functions block. Call them on a thread that is not the node's. */
 
-/* Stops accepting requests, and starts the 30 s for those in progress, without waiting for them. */
+/* Stops accepting HTTP and S3 requests, and starts a grace period of 30 s for those in progress,
+ * without waiting for them. */
 void orderly_stop_begin(struct orderly_stop *stop);
 /* Drains HTTP and S3 requests, then their background work. Returns early if the node stopped. */
 void orderly_stop_run(struct orderly_stop *stop);
-/* Makes the HTTP and S3 servers accept requests again, after a mount's handover has failed. */
+/* Makes the HTTP and S3 servers accept requests again, after an attempt to move the mount to a new
+ * process has failed. */
 void orderly_stop_undo(struct orderly_stop *stop);
 
 #endif

@@ -62,13 +62,15 @@ struct s3_request {
      * S3_NO_LOOKUP. */
     struct vfs_node *bucket_node;
     struct stat bucket_attr;
-    /* The bucket directory's extended attributes. Read with S3_BUCKET_XATTRS, for anonymous
-     * requests, and for requests with an Origin header or an object's x-amz-acl. */
+    /* The bucket directory's extended attributes. They are loaded only if the operation has the
+     * flag S3_BUCKET_XATTRS, or the request is anonymous, depends on the bucket's public access, or
+     * has an Origin header or an object's x-amz-acl. */
     const struct vfs_xattr *bucket_xattrs;
     size_t bucket_xattr_count;
     struct bucket_settings settings;
-    /* Bounds of the cluster's trusted time (vfs/trusted_clock.h), read for a change under object
-     * lock. The upper bound is an offset from the monotonic clock, since an upload takes time. */
+    /* Lower and upper bound of the current time by the cluster's trusted clock
+     * (vfs/trusted_clock.h), read for a change under object lock. The upper bound is an offset from
+     * the monotonic clock, since an upload takes time. */
     int64_t earliest_ns, latest_offset_ns;
 
     /* `version` is the object version that was inspected or will be stored. `new_version` is the ID
@@ -77,8 +79,8 @@ struct s3_request {
     struct object_version version;
     const char *new_version;
 
-    /* With S3_COPY_SOURCE: the object that x-amz-copy-source names. The identity may read it, but
-     * neither it nor its bucket has been looked up. */
+    /* For a copy (S3_COPY_SOURCE): the object that x-amz-copy-source names. The request has the
+     * right to read it, but neither it nor its bucket has been looked up. */
     const char *source_bucket, *source_key;
     const char *source_version; /* the copy source's version ID; NULL: none was given */
 
@@ -143,10 +145,10 @@ enum s3_right {
     S3_CREATE,
     S3_WRITE /* the right to make any change, including deletion */
 };
-/* Whether the identity may read or change `key` in `bucket`; a NULL key means the whole bucket.
- * Handlers need this only for keys that the URL does not name: DeleteObjects, POST forms, the key
- * stored with an upload, and the removal of empty parents (pass "a/b" for the directory a/b: the
- * identity's own directory and those above it are then refused). */
+/* Whether the request's access key may read or change `key` in `bucket`; a NULL key means the whole
+ * bucket. Handlers need this only for keys that the URL does not name: DeleteObjects, POST forms,
+ * the key stored with an upload, and the removal of empty parents (pass "a/b" for the directory
+ * a/b: the directory to which the access key is limited, and those above it, are then refused). */
 bool s3_allows(const struct s3_request *request, enum s3_right right, const char *bucket,
                const char *key);
 /* Returns true if the request's access key, which may upload to request->key, may also replace an
@@ -162,8 +164,9 @@ bool s3_sees_bucket(const struct s3_request *request, const char *bucket);
 /* Calls `done` if the request's access key has not been revoked, and otherwise ends the request.
  * For long work that neither reads a body nor sends one; both of these check the key anyway. */
 void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *arg);
-/* Like s3_recheck_key(), once the chunks that the request has written are stored. Call it before a
- * commit, since on a slow link that can be long after the end of the body. */
+/* Waits until the chunks that the request has written are stored. Then calls `done`, or ends the
+ * request if its access key has been revoked. Call it before a commit, since on a slow link that
+ * can be long after the end of the body. */
 void s3_await_data(struct s3_request *request, void (*done)(void *arg), void *arg);
 
 /* Checks the signature of a POST form, SigV4 or SigV2, over its "policy" field, and sets the
@@ -188,10 +191,10 @@ struct s3_piece {
     bool last;
 };
 typedef void s3_piece_fn(void *arg, const struct s3_piece *piece);
-/* Delivers the next decoded bytes: 1 MiB, which the file layer stores without a copy, or the last
- * piece, which may be shorter or empty. The client is slowed down while the handler does not read.
- * Publish nothing before `last`. "100 Continue" is sent at the first call. A request may be ended
- * without reading all of its body. */
+/* Passes the next decoded piece of the request's body to `done`: 1 MiB, which the file layer stores
+ * without a copy, or the last piece, which may be shorter or empty. The client is slowed down while
+ * the handler does not read. Commit nothing before the piece with `last` set. "100 Continue" is
+ * sent at the first call. A request may be ended without reading all of its body. */
 void s3_body_read(struct s3_request *request, s3_piece_fn *done, void *arg);
 /* Calls `run`, which processes `size` bytes of an object, and then `done`. Above 32 KiB, `run` is
  * on a worker thread (node_compute()). The request must not end before `done`. */
@@ -217,9 +220,9 @@ void s3_reply_xml(struct s3_request *request, unsigned status, struct s3_xml *xm
 /* Ends a HEAD request, or any request with status 304, announcing `size` bytes. */
 void s3_reply_head(struct s3_request *request, unsigned status, uint64_t size);
 
-/* These end the request with an error document. s3_fail() uses the default message in
- * errors.def. */
+/* Ends the request with an S3 error document, with the default message in errors.def. */
 void s3_fail(struct s3_request *request, enum s3_error error);
+/* Ends the request with an S3 error document, with a formatted message. */
 void s3_fail_with(struct s3_request *request, enum s3_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Ends the request with the S3 error for a failed vfs call. Uses s3_error_from_errno(), so -ENOENT
@@ -234,9 +237,9 @@ void s3_keep_alive(struct s3_request *request);
 
 /* Starts a response of `size` bytes. Nothing is sent before the first s3_stream_write(). */
 void s3_stream_begin(struct s3_request *request, unsigned status, uint64_t size);
-/* Sends `data`, which must last until `done`, and is not copied if it is in a bulk buffer. One
- * write at a time: `done` is called when the connection begins to send it, or with `sent` false if
- * the client has gone. */
+/* Sends `data` as the next part of a streamed response. It must last until `done`, and is not
+ * copied if it is in a reference-counted buffer (base/bulk_buffer.h). One write at a time: `done`
+ * is called when the connection begins to send it, or with `sent` false if the client has gone. */
 void s3_stream_write(struct s3_request *request, struct slice data,
                      void (*done)(void *arg, bool sent), void *arg);
 /* Ends a streamed response and its request, and breaks off the connection if bytes are missing.
@@ -267,7 +270,7 @@ void s3_cors_add_headers(struct s3_request *request);
 /* Returns the server's only instance of `kind`, and creates it on first use. `destroy` runs after
  * the node has stopped, so it can only free memory and call vfs_abandon(). */
 struct s3_shared_kind {
-    /* Creates the state; `config` is that of s3_vfs(). */
+    /* Creates state that all requests of the S3 server share; `config` is that of s3_vfs(). */
     void *(*create)(const struct vfs_config *config);
     void (*destroy)(void *state);
 };

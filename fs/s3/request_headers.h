@@ -16,7 +16,7 @@ struct s3_fields {
     size_t count, capacity;
 };
 
-/* Appends a field without copying its texts. */
+/* Appends a header or query parameter to `fields`, without copying `name` and `value`. */
 void s3_fields_add(struct s3_fields *fields, struct arena *arena, const char *name,
                    const char *value);
 /* Returns the value of the first header or parameter in `fields` with this name, or NULL. */
@@ -37,9 +37,9 @@ struct s3_head {
     const char *message; /* the message for `error`; NULL: the default in errors.def */
 };
 
-/* These fill the head, and must be called in this order: the first parses the URL into path and
- * query, the second adds one header, and the third sets the method and validates the headers that
- * delimit the body. They return false once the request is refused. */
+/* Parses the request's URL into the path and query of `head`. Call it first, then
+ * s3_head_add_header() for each header, and last s3_head_finish(), which sets the method and
+ * validates the headers that delimit the body. Each returns false once the request is refused. */
 bool s3_head_set_target(struct s3_head *head, const char *target);
 bool s3_head_add_header(struct s3_head *head, const char *name, const char *value);
 bool s3_head_finish(struct s3_head *head, const char *method);
@@ -61,9 +61,10 @@ char *s3_head_lowercase(struct s3_head *head, const char *text);
  * false at the end. Empty items are skipped. */
 bool s3_list_next(const char **list, char separator, struct slice *ret_item);
 
-/* These mark the request as refused with `error`, unless it has been refused already; the second
- * also formats a message. Both always return false. */
+/* Marks the request as refused with `error`, unless it has been refused already. Always returns
+ * false. */
 bool s3_refuse(struct s3_head *head, enum s3_error error);
+/* Like s3_refuse(), with a formatted error message. */
 bool s3_refuse_with(struct s3_head *head, enum s3_error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -51,7 +51,7 @@ struct s3_input {
     enum s3_error error;
     struct s3_payload payload;
     struct blob *waiting; /* the next piece of the body from the connection; NULL: none yet */
-    bool is_complete;     /* true if no piece of the body follows `waiting` */
+    bool is_complete;     /* true once the body's last piece has come from the connection */
     bool is_decoding;  /* true while a worker thread uses `payload`, `raw`, `rest` and `decoded` */
     struct blob *raw;  /* the piece of the body that is being decoded */
     struct slice rest; /* the part of `raw` that is not decoded yet */
@@ -84,7 +84,8 @@ struct s3_output {
     /* Callback of the s3_stream_write() in progress; NULL: none. */
     void (*done)(void *arg, bool sent);
     void *arg;
-    uint64_t timer; /* the timer that sends the spaces of s3_keep_alive() */
+    /* The timer that sends spaces to keep a slow request's client waiting (s3_keep_alive()). */
+    uint64_t timer;
 };
 
 struct s3_exchange {
@@ -106,9 +107,11 @@ struct s3_exchange {
     bool only_if_public;
     struct s3_keyring_waiter waiter;
     enum s3_error revoked; /* why the request's access key can no longer be trusted, or S3_OK */
-    /* When the access keys were reread for the pending handler callback; 0 if they were not. */
+    /* When a reread of the access keys ended, for which this request had paused; 0 if there was
+     * none, or its key has been checked since. */
     uint64_t checked_ns;
-    uint64_t paused_ns;  /* when the transfer began to wait for a read of the access keys */
+    /* When the request paused to wait for a reread of the access keys. */
+    uint64_t paused_ns;
     uint64_t keys_timer; /* the timer that retries a failed read of the access keys; 0: none */
     struct {
         void (*done)(void *arg); /* callback of the s3_recheck_key() in progress, or NULL */
@@ -130,14 +133,15 @@ static inline struct s3_exchange *s3_exchange_of(struct s3_request *request)
 
 /* ---- request_state.c ---- */
 struct s3_exchange *s3_exchange_new(struct s3_server *server, struct connection *connection);
-/* Frees the exchange, or leaves that to its timer if a worker thread still uses it. */
+/* Frees the request's state, or leaves that to its timer if a worker thread still uses it. */
 void s3_exchange_free(struct s3_exchange *exchange);
 /* Schedules the exchange's timer to run at once. The timer completes the handler's pending read or
  * write if that is ready, or frees the exchange if both the connection and the handler have
  * finished. */
 void s3_exchange_schedule(struct s3_exchange *exchange);
 void s3_exchange_resume(struct s3_exchange *exchange);
-/* Releases the handler's ownership of the exchange. */
+/* Records that the handler has finished with the request, which is freed once the connection has
+ * finished with it too. */
 void s3_exchange_end(struct s3_exchange *exchange);
 void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *kind);
 
@@ -145,7 +149,7 @@ void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *ki
 void s3_admit(struct s3_exchange *exchange);
 /* Continues the checks of a request after s3_identify() has checked its signature. */
 void s3_admit_identified(struct s3_exchange *exchange);
-/* Ends the request with the error that s3_refuse() has recorded in its head. */
+/* Ends the request with the error that s3_refuse() has recorded for it. */
 void s3_fail_refused(struct s3_exchange *exchange);
 
 /* ---- auth/request_authentication.c ---- */

@@ -30,16 +30,17 @@ bool s3_route_check(struct s3_head *head, struct s3_request *request);
  * the query; those for SigV2 also Content-Type and Content-MD5. */
 bool s3_stands_for_header(const char *name);
 
-/* unsupported_parameters.c. These refuse the request if a parameter or header asks for a feature
- * that the operation lacks. Otherwise they remove from it whatever the operation does not use. */
+/* Refuses the request if a query parameter asks for a feature that the operation lacks. Otherwise
+ * removes the parameters that the operation does not use (unsupported_parameters.c). */
 bool s3_tolerate_parameters(struct s3_head *head, struct s3_request *request);
+/* Like s3_tolerate_parameters(), for the request's headers. */
 bool s3_tolerate_headers(struct s3_head *head, struct s3_request *request,
                          enum s3_operation operation);
 /* Whether a parameter with this name selects an operation, a version or a part in Amazon S3. */
 bool s3_is_subresource(const char *name);
 
-/* access_rights.c. Whether the identity has the rights that the operation needs, apart from the
- * right to read a copy source. */
+/* Whether the request's access key has the rights that the operation needs, apart from the right to
+ * read a copy source (access_rights.c). */
 bool s3_rights_suffice(const struct s3_request *request);
 
 #endif

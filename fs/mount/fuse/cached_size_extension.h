@@ -15,8 +15,9 @@ struct byte_store {
     void *arg;
 };
 
-/* Puts the byte into the kernel's page cache, and then posts store.done. Runs on the worker thread
- * of the queue `pages`, because the kernel locks the page. */
+/* Puts `store.byte` into the kernel's page cache, which extends the file's cached size to include
+ * it, and then posts `store.done`. Runs on the worker thread of the queue `pages`, because the
+ * kernel locks the page. */
 void store_byte_queue(struct invalidate_queue *pages, struct byte_store store);
 
 #endif

@@ -27,7 +27,8 @@ struct dentry_name {
     char name[TOYSTORE_COMPONENT_SIZE_MAX + 1];
 };
 
-/* Returns the entry `name` of `parent`. A name that is too long to exist is truncated. */
+/* Builds a dentry_name from the directory's node id `parent` and `name`. A name that is too long to
+ * exist is truncated. */
 struct dentry_name dentry_name_of(uint64_t parent, struct slice name);
 
 struct dentry_cache_config {
@@ -42,7 +43,8 @@ struct dentry_cache_config {
     int (*expire)(void *arg, const struct dentry_name *entry);
     /* Runs `call` on another thread, and later `done` on this one. May skip `call`. */
     void (*offload)(void *arg, void (*call)(void *job), void (*done)(void *job), void *job);
-    /* Returns true if the thread has run since its reply, like caller_has_resumed(). */
+    /* Returns true if the thread that made a FUSE request has run since the reply, like
+     * caller_has_resumed(). */
     bool (*has_resumed)(struct caller_progress *caller);
     void *arg;
 };
@@ -65,8 +67,8 @@ void dentry_cache_note_request(struct dentry_cache *cache, uint32_t thread);
 void dentry_cache_note_rename(struct dentry_cache *cache, const struct dentry_name *from,
                               const struct dentry_name *to, bool exchange, uint32_t thread);
 
-/* Revokes the kernel's cached dentries whose lease has `hash`; see struct entry_lease. Does not
- * block. */
+/* Revokes the kernel's cached dentries that depend on a lease that has ended. `hash` is the hash of
+ * the entry's key or of the leased key (struct entry_lease). Does not block. */
 void dentry_cache_revoke(struct dentry_cache *cache, uint64_t hash);
 /* Revokes all dentries that the kernel was allowed to cache. */
 void dentry_cache_revoke_all(struct dentry_cache *cache);

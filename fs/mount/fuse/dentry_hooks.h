@@ -16,15 +16,16 @@ struct dentry_hooks {
     struct invalidate_queue *names;
 };
 
-/* Creates hooks->ops->dentries, which the owner frees with dentry_cache_free(). Call it before the
- * first request. */
+/* Creates the mount's dentry cache, hooks->ops->dentries, which the owner frees with
+ * dentry_cache_free(). Call it before the first FUSE request. */
 void dentry_hooks_install(struct dentry_hooks *hooks);
 
-/* Starts following the node's leases. Call it on the node's thread, before the first request. */
+/* From now on, revokes the kernel's cached dentries and attributes when the node's lease on them
+ * ends. Call it on the node's thread, before the first request. */
 void dentry_hooks_start(struct dentry_hooks *hooks);
 
-/* Returns true, and fills *ret, if the node has a lease on `key`. If the lease ends early,
- * attr_grants_revoke() is called. */
+/* Returns true, and fills *ret, if this cluster node has a cache lease that covers `key`. If the
+ * lease ends early, attr_grants_revoke() invalidates the attributes that depend on it. */
 bool dentry_hooks_find_lease(const struct dentry_hooks *hooks, struct slice key,
                              struct fs_lease *ret);
 

@@ -31,8 +31,8 @@ struct device {
     bool is_watched; /* true while requests are read as they arrive; set by device_watch() */
     bool is_reading; /* true while a worker thread reads a request into `buffer` */
     struct job read_job;
-    /* Payload bytes of the previous request, to detect two WRITEs that make up one chunk; 0 if that
-     * request completed a chunk. */
+    /* Payload bytes of the previous FUSE request, to detect two WRITEs that together fill one chunk
+     * of a file; 0 if that request completed a chunk. */
     size_t last_payload;
     ssize_t read_result;
     pthread_mutex_t mutex;
@@ -50,11 +50,12 @@ void device_free(struct device *device);
 int device_watch(struct device *device, bool is_watched);
 /* Reads and dispatches a bounded number of pending requests, without blocking. */
 void device_read_requests(struct device *device);
-/* Writes a reply to the FUSE device like writev(), but may only queue a large reply. Other threads
- * may call it with small replies. */
+/* Writes a reply to the FUSE device like writev(). A large reply may be queued for a worker thread
+ * instead. Other threads may call this with small replies. */
 ssize_t device_write(struct device *device, int fd, const struct iovec *iov, int count);
 
-/* Returns true if all replies are written, and no bulk thread's read awaits its dispatch. */
+/* Returns true if all FUSE replies are written, and no request is being read by a worker thread or
+ * waits to be dispatched after such a read. */
 bool device_is_idle(struct device *device);
 /* Blocks until no worker thread uses the FUSE descriptor, which takes a few milliseconds. Stop
  * reading with device_watch() first. */

@@ -19,16 +19,19 @@ typedef void boundary_verdict_fn(void *arg, void *request, size_t size, int erro
  * renamed since, or 0 if that is unknown. `path` must contain no symbolic link. */
 uint64_t boundary_find_top(const struct ops *ops, const char *path);
 
-/* Creates a boundary around the exported directory `top`. Returns NULL if that is no directory. */
+/* Creates the check that confines FUSE requests to the exported directory with the node id `top`.
+ * Returns NULL if that is no directory. */
 struct boundary *boundary_new(struct ops *ops, uint64_t top, boundary_verdict_fn *verdict,
                               void *arg);
-/* Frees the boundary. Call it before the mount's file systems are freed. */
+/* Frees the check that confines requests to the exported directory. Call it before the mount's file
+ * systems are freed. */
 void boundary_free(struct boundary *boundary);
 
 /* Checks that a FUSE request's inodes are inside the exported directory. Passes the request, or a
- * copy, to the boundary's `verdict` callback exactly once, possibly before returning. */
+ * copy, and the result to the callback of boundary_new() exactly once, possibly before
+ * returning. */
 void boundary_check(struct boundary *boundary, void *request, size_t size);
-/* Returns true if no request is being checked. */
+/* Returns true if no FUSE request waits for the check that it is inside the exported directory. */
 bool boundary_is_idle(const struct boundary *boundary);
 /* Fails the FUSE requests that wait in boundary_check(): with -EIO if they have timed out, and with
  * -EINTR if the calling thread is being killed. */

@@ -8,7 +8,7 @@
 
 struct protocol {
     bool long_setxattr; /* the kernel sends the extended form of SETXATTR */
-    bool expire_only;   /* the kernel supports protocol_expire_entry() */
+    bool expire_only;   /* true if the kernel can expire a cached dentry without dropping it */
 };
 
 /* Properties of a request that libfuse does not pass to the handler. */
@@ -18,16 +18,19 @@ struct protocol_extra {
     /* True if this WRITE, SETATTR, OPEN or CREATE must clear the set-ID bits, as in struct
      * fs_caller. */
     bool kills_set_id;
-    bool kills_set_gid; /* SETXATTR of an ACL: clear S_ISGID, the caller is not in the group */
+    /* True if this SETXATTR of an ACL must clear S_ISGID: the caller is not in the file's group. */
+    bool kills_set_gid;
     /* `opens` is true for OPEN and OPENDIR; `closes` for FLUSH, RELEASE and RELEASEDIR. */
     bool opens, closes;
     /* True if the request changes nothing, so it may fail with EINTR and be sent again. */
     bool repeatable;
-    bool seeks_name; /* true for a READDIR by which the kernel finds the name of a file handle */
+    /* True for a READDIR that the kernel itself sends, to find the name behind an NFS file
+     * handle. */
+    bool seeks_name;
 };
 
-/* Returns false if the request's opcode has no row in the table of operations. The functions below
- * treat such a request as a change of the node in its header. */
+/* Returns false if the mount does not implement the raw FUSE request's opcode. The other
+ * protocol_*() functions treat such a request as a change of the inode in its header. */
 bool protocol_is_implemented(const void *bytes, size_t size);
 /* Returns the properties of a raw request that libfuse would drop, and rewrites TMPFILE and
  * extended SETXATTR in place into forms that libfuse knows. Call this before libfuse gets the

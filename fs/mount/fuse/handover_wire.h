@@ -15,8 +15,8 @@ struct handover_answer {
 };
 #define HANDOVER_IOCTL _IOR('t', 0xe1, struct handover_answer)
 
-/* Returns true if the raw FUSE request is HANDOVER_IOCTL, and then sets its `unique` number and its
- * caller's uid. */
+/* Returns true if the raw FUSE request is the ioctl that asks to move the mount to a new process
+ * (HANDOVER_IOCTL), and then sets its `unique` number and its caller's uid. */
 bool wire_asks_for_handover(struct slice request, uint64_t *ret_unique, uint32_t *ret_uid);
 void wire_answer_handover(struct buf *out, uint64_t unique, bool has_failed, const char *message);
 

@@ -27,15 +27,17 @@ int invalidate_new(const struct invalidate_config *config, struct invalidate_que
  * requests must be served meanwhile, and must not wait for `done`. */
 void invalidate_pages(struct invalidate_queue *pages, uint64_t node, uint64_t offset, uint64_t size,
                       void (*done)(void *done_arg), void *done_arg);
-/* Runs `call` on the queue's worker thread, then posts `done`. A call that opens files of the mount
- * needs a queue of its own, because an OPEN may wait for invalidate_pages(). */
+/* Runs `call` on the queue's worker thread, then `done` on the thread that serves FUSE requests. A
+ * call that opens files of the mount needs a queue of its own, because an OPEN may wait for
+ * invalidate_pages(). */
 void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
                      void (*done)(void *arg), void *arg);
 /* Queues the invalidation of the dentry `name` in the directory `parent`. This needs the
  * directory's kernel lock, which a lookup may hold while it waits for invalidate_pages(). So use a
  * separate queue for dentries. Does nothing if the same invalidation is still waiting. */
 void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name);
-/* Posts `ended` when all earlier jobs are done. Later jobs complete without calling the kernel. */
+/* Ends invalidation: runs `ended` on the thread that serves FUSE requests once all queued jobs are
+ * done. Later jobs complete without calling the kernel. */
 void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg),
                     void *ended_arg);
 /* Closes the queue: the worker starts no further job and posts no further callback. Call it before

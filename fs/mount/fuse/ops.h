@@ -55,16 +55,17 @@ extern const struct fuse_lowlevel_ops ops_table;
 void ops_init(struct ops *ops);
 /* Returns the attributes for the kernel: with -o inode32, st_ino is mapped to 32 bits. */
 struct stat ops_attr(struct ops *ops, const struct stat *attr);
-/* Returns the node's generation. An NFS handle contains it, so that a handle from an earlier mount
- * cannot lead to another file. */
+/* Returns the inode generation for the FUSE node id `node`. An NFS handle contains it, so that a
+ * handle from an earlier mount cannot lead to another file. */
 uint32_t ops_generation(const struct ops *ops, uint64_t node);
 /* Fails overdue requests with ETIMEDOUT, so that no process stays unkillable. */
 void ops_sweep(struct ops *ops);
-/* Returns true if the replies to all requests that were read have been written to the device, or
- * the requests are in `parked`. A handover relies on that. */
+/* Returns true if every FUSE request that was read has had its reply written to the device, or is a
+ * lock request set aside in `parked`. Only then can the mount move to a new process. */
 bool ops_have_replied(const struct ops *ops);
-/* Cancels the file layer's waits for locks, and moves their FUSE requests to ops->parked without a
- * reply, for a handover. Some requests may be moved only later, or be granted instead. */
+/* Cancels the waits for file locks, and moves their FUSE requests to ops->parked without a reply,
+ * so that the mount's next process can repeat them. Some requests may be moved only later, or be
+ * granted instead. */
 void ops_park_lock_waits(struct ops *ops);
 /* Fails all pending requests with `error`, after the file layer has stopped. */
 void ops_refuse(struct ops *ops, int error);

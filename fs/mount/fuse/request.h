@@ -63,11 +63,13 @@ struct request {
     size_t room;         /* size of the caller's buffer, for readdir and extended attributes */
     char *entries;       /* buffer in which the reply to a readdir is built */
     size_t entries_used;
-    uint64_t *nodes; /* readdirplus: the nodes whose lookups were counted */
+    /* Node ids in a READDIRPLUS reply. Each holds a lookup reference, which is dropped if the
+     * kernel does not receive the reply. */
+    uint64_t *nodes;
     size_t node_count;
     struct request_rename *rename;
-    /* A copy of the answer while the reply waits for fs_export_node(), or for the hold that keeps
-     * its snapshot from expiring. */
+    /* A copy of the file layer's answer while the reply is deferred: until other mounts can resolve
+     * the inode's NFS handle (fs_export_node()), or its snapshot is protected from expiry. */
     struct fs_answer *kept;
 };
 
@@ -77,8 +79,10 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
 /* Sends the reply and frees the request, which is `arg`. */
 void request_done(void *arg, const struct fs_answer *answer);
 
-/* These translate ids for the kernel, so that a file in a snapshot differs from the live file. */
+/* Returns the FUSE node id to give the kernel for `node`. It differs in a snapshot, so that the
+ * kernel does not take that file for the live one. */
 uint64_t request_node(const struct request *request, uint64_t node);
+/* Returns the inode generation to give the kernel for `node`, in a snapshot or the live files. */
 uint32_t request_generation(const struct request *request, uint64_t node);
 
 /* Returns the inode number to report, which differs in a snapshot. Does not apply -o inode32. */

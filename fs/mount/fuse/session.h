@@ -19,13 +19,14 @@ struct session_config {
     unsigned timeout_ms;
     bool debug;
     enum locks_where locks; /* the scope of file locks, from -o locks */
-    bool asks_always;       /* true with -o cache=none */
-    bool show_conflicts;    /* true with -o conflicts=show */
+    bool asks_always;       /* true with -o cache=none: every read goes to the replicas */
+    bool show_conflicts;    /* true with -o conflicts=show: list files' conflicting versions */
     bool acl;               /* true with -o acl: enforce POSIX access control lists */
     bool small_numbers;     /* true with -o inode32: report 32-bit inode numbers */
     bool exports;           /* true with -o export: the mount may be exported over NFS */
-    bool delegates;         /* true with -o delegate: directories may be delegated to this mount */
-    bool deaf;              /* true with -o notify=off: no inotify events for remote changes */
+    /* True with -o delegate: the mount may get exclusive use of directories (delegations). */
+    bool delegates;
+    bool deaf; /* true with -o notify=off: no inotify events for remote changes */
     /* The store's directory to mount (--root; see session_moved()); NULL: the whole store. */
     const char *root;
     void (*log)(void *arg, int level, const char *line);

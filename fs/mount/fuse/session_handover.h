@@ -19,15 +19,17 @@ enum drain_result {
 /* Advances the drain of FUSE requests before a handover; call it about once a millisecond. On
  * DRAIN_WAITS or DRAIN_FAILS, *ret_text is the reason, which is borrowed. */
 enum drain_result session_drain_step(struct session *session, const char **ret_text);
-/* Starts moving the held locks to the session `placeholder`, under which they outlive this process.
- * Call it right after DRAIN_WANTS_PARK. Returns false if no lock is held. */
+/* Starts moving the held file locks to the cluster session `placeholder`, under which they outlive
+ * this process. Call it right after session_drain_step() has returned DRAIN_WANTS_PARK. Returns
+ * false if no lock is held. */
 bool session_park_locks(struct session *session, struct toystore_op placeholder);
-/* Writes `state` and the session into a sealed memory file, and returns its descriptor or a
- * negative errno. Call it right after DRAIN_AT_REST. After a success the process must exit. */
+/* Saves `state` and the FUSE session for the mount's next process, in a sealed memfd. Returns its
+ * descriptor or a negative errno. Call it right after session_drain_step() has returned
+ * DRAIN_AT_REST. After a success the process must exit. */
 int session_write_state(struct session *session, struct handover_state *state);
 int session_device_fd(const struct session *session);
-/* Cancels the handover: resumes serving FUSE requests, and answers the handover ioctl with
- * `reason`. */
+/* Cancels the mount's move to a new process: resumes serving FUSE requests, and answers the ioctl
+ * that asked for the move with `reason`. */
 void session_refuse_handover(struct session *session, const char *reason);
 
 /* ---- the new worker, whose session_config.resumed is set ---- */
@@ -35,12 +37,14 @@ void session_refuse_handover(struct session *session, const char *reason);
 /* Loads the FUSE session that the mount's old process saved, without affecting the kernel or the
  * store. Returns false if it is malformed; then exit without freeing the session. */
 bool session_read_state(struct session *session);
-/* Takes ownership of the FUSE descriptor `device`, and starts moving the old worker's locks to this
- * process's session. `namespace` is the mount namespace of the mount point. */
+/* Takes ownership of the FUSE descriptor `device`, and starts moving the file locks of the mount's
+ * previous process to this one's cluster session. `namespace` is the mount namespace of the mount
+ * point. */
 void session_take_device(struct session *session, int device, int namespace);
 bool session_is_adopting_locks(const struct session *session);
-/* Dispatches the lock requests that the mount's old process set aside, and answers the handover
- * ioctl. Call it after session_serve(). The saved state is not used afterwards. */
+/* Dispatches the lock requests that the mount's old process set aside, and answers the ioctl that
+ * asked for a new process. Call it after session_serve(). The saved state is not used
+ * afterwards. */
 void session_finish_handover(struct session *session, bool has_failed, const char *message);
 
 #endif

@@ -10,12 +10,16 @@
 
 /* The progress of draining a FUSE session, before the mount moves to a new process (a handover). */
 struct session_drain {
-    uint64_t asker;        /* FUSE request ID (`unique`) of the ioctl that asked for the handover */
-    unsigned publishing;   /* number of fs_handover_publish() calls in progress */
+    /* FUSE request ID (`unique`) of the ioctl that asked to move the mount to a new process. */
+    uint64_t asker;
+    /* Number of fs_handover_publish() calls in progress, which store the pending file changes. */
+    unsigned publishing;
     bool needs_publishing; /* true if a request was served since pending changes were last stored */
-    /* True if a request was served since the watched directories were last listed. */
+    /* True if a request was served since the directories with inotify watches were last listed. The
+     * mount's next process finds the changes that it has missed from these listings. */
     bool needs_baselines;
-    /* Consecutive drain steps that found one of our threads busy in the kernel. */
+    /* Consecutive session_drain_step() calls during which an invalidation or inotify thread may
+     * have been in a system call on this mount. */
     unsigned busy_steps;
     char failure[500]; /* message that says why the drain has failed; "" if it has not */
 };
@@ -48,14 +52,17 @@ struct session {
 };
 
 /* ---- session.c ---- */
-/* Dispatches a copy of a raw request that was read earlier, possibly by the old worker. */
+/* Dispatches a copy of a raw FUSE request that was read earlier, possibly by the mount's previous
+ * process. */
 void session_replay(struct session *session, struct slice request);
 
 /* ---- session_handover.c ---- */
-/* Consumes a raw request and returns true if it is the handover ioctl, or a lock request that must
- * wait for the next worker. Otherwise the caller serves the request. */
+/* Consumes a raw FUSE request and returns true if it is the ioctl that asks to move the mount to a
+ * new process, or a lock request that must wait for that process. Otherwise the caller serves the
+ * request. */
 bool session_intercept(struct session *session, struct slice request);
-/* Dispatches the lock requests that a handover has set aside, unless a drain is in progress. */
+/* Dispatches the lock requests that were set aside for the mount's move to a new process, unless
+ * the session is still being drained for one. */
 void session_unpark(struct session *session);
 
 #endif

@@ -45,7 +45,8 @@ struct channel_message {
     size_t fd_count;
 };
 
-/* Sends the text and the descriptors, which stay open. Returns 0 or a negative errno. */
+/* Sends the message's text and descriptors, which stay open, over the control socket `channel`.
+ * Returns 0 or a negative errno. */
 int channel_send(int channel, const struct channel_message *message);
 /* Waits for a message. Returns 0, -EPIPE if the other end is closed, or another negative errno. */
 int channel_receive(int channel, struct channel_message *ret);
@@ -58,7 +59,8 @@ struct program {
     char **argv;
 };
 
-/* Replaces this process with the program, as the supervisor. Returns only if that fails. */
+/* Execs `program` as the mount's supervisor, the parent of the processes that serve the mount from
+ * now on. Returns only if that fails. */
 void program_become_supervisor(const struct program *program, int channel);
 
 /* A child process that may become the worker. It gets the FUSE device only with the message G, so
@@ -68,11 +70,13 @@ struct candidate {
     int channel;
 };
 
-/* Starts the program in `role`, and waits until it reports ready or the monotonic clock reaches
+/* Starts `program` as a child that may take the mount over, in `role` and with the saved state in
+ * the descriptor `state`. Waits until it reports ready or the monotonic clock reaches
  * `deadline_ns`. On failure, kills it and returns false with the cause in `reason`. */
 bool candidate_start(struct candidate *ret, const struct program *program, enum handover_role role,
                      int state, uint64_t deadline_ns, char *reason, size_t reason_size);
-/* Kills the process and its group, reaps it, closes the channel, and sets `pid` to 0. */
+/* Kills a child from candidate_start() and its process group, reaps it, closes its control socket,
+ * and sets `pid` to 0. */
 void candidate_kill(struct candidate *candidate);
 
 #endif

@@ -36,7 +36,8 @@ struct session;
 
 struct handover {
     enum handover_role role;
-    /* Socket to the mount's supervisor process; -1: this process will become the supervisor. */
+    /* Socket to the supervisor, the parent that starts each process that serves the mount; -1: this
+     * process will become the supervisor. */
     int channel;
     char **argv;    /* an unparsed copy of the command line, with space for one more argument */
     int executable; /* a descriptor of the running executable; -1: unknown */
@@ -63,8 +64,9 @@ struct handover_parts {
 
 /* ---- new_process.c ---- */
 
-/* Finds this process's role in a mount handover; call it before parsing arguments. If a handover
- * started the process, loads the mount's state, or fails with a message in `error`. */
+/* Finds out whether this process was started to take over a running mount, and in which role; call
+ * it before parsing arguments. If so, loads the mount's state, or fails with a message in
+ * `error`. */
 int handover_init(struct handover *handover, int *argc, char **argv, char *error,
                   size_t error_size);
 void handover_free(struct handover *handover);
@@ -86,12 +88,12 @@ void handover_adjust_options(const struct handover *handover, struct mount_optio
  * would need, reports the result to the old worker, and exits. */
 [[noreturn]] void handover_check(const struct handover *handover,
                                  const struct mount_options *options);
-/* Applies the oom_score_adj that an administrator gave the old worker; see oom_score.h. Call it
- * before any fork. */
+/* Applies the oom_score_adj that an administrator gave the mount's previous process; see
+ * oom_score.h. Call it before any fork. */
 void handover_adopt_oom_score(const struct handover *handover);
-/* Prepares the node for taking over a mount; call it before the node starts. A client gets the
- * previous process's member id. Until this process serves, the node offers only the old protocol
- * version, and reports every file as open. */
+/* Prepares the node for taking over a mount; call it before the node starts. A node that stores no
+ * data gets the previous process's member id. Until this process serves, the node offers only the
+ * old protocol version, and reports every file as open, so that no chunks are freed. */
 void handover_prepare_node(const struct handover *handover, struct toystore *node);
 /* Takes over a mount: restores its saved state, gets the FUSE device from the supervisor, and
  * starts serving. Sets parts->marker and parts->namespace. Exits on failure. */
@@ -99,9 +101,10 @@ void handover_take_over(struct handover *handover, struct handover_parts *parts)
 
 /* ---- old_process.c ---- */
 
-/* Hands the mount over: checks both executables, drains HTTP, S3 and FUSE requests, and sends the
- * mount's state to the supervisor. Any of `signals` cancels. Returns false if this process keeps
- * serving; otherwise stop its storage node, if any, and call handover_exit(). */
+/* Hands the mount over to a new process: checks the old and the new executable, drains HTTP, S3 and
+ * FUSE requests, and sends the mount's state to the supervisor process. Any of `signals` cancels.
+ * Returns false if this process keeps serving; otherwise stop its storage node, if any, and call
+ * handover_exit(). */
 bool handover_leave(struct handover *handover, const struct handover_parts *parts,
                     const sigset_t *signals);
 /* Exits after a handover; the mount's first process execs the supervisor instead. A client stays a

@@ -15,7 +15,8 @@ struct patience {
     bool has_answered;
 };
 
-/* Fetches the session timeouts of the members. It blocks, so call it outside the node's thread. */
+/* Asks the storage nodes how long they keep the session and locks of an unreachable process. It
+ * blocks, so call it outside the node's thread. */
 struct patience patience_ask(struct toystore *node, unsigned own_probe_ms);
 
 #endif

@@ -34,7 +34,8 @@ struct handover_member {
     char *seeds[TOYSTORE_SEEDS_MAX];
     size_t seed_count;
     bool has_lost; /* true if the mount has lost data, which its exit status must show */
-    /* True if the session needs no sweep for orphaned chunks (core/retire/clean_session_end.h). */
+    /* True if the previous process's cluster session is known to leave no orphaned chunks, so that
+     * none need be searched for (core/retire/clean_session_end.h). */
     bool is_clean;
 };
 
@@ -43,14 +44,16 @@ struct handover_session {
     struct slice init_request, init_reply;
     uint32_t generation;
     unsigned device;
-    uint64_t asker;      /* FUSE request ID (`unique`) of the ioctl that asked for the handover */
+    /* FUSE request ID (`unique`) of the ioctl that asked to move the mount to a new process. */
+    uint64_t asker;
     struct slice parked; /* unanswered lock requests, as the kernel has sent them */
     /* The 32-bit mappings of inode numbers and directory offsets, for -o inode32. */
     struct slice inode_numbers, offsets;
     struct slice files;   /* the live file system's state, encoded by fs_handover_state() */
     struct slice views;   /* the mounted snapshots' state, encoded by snapshot_fs_state() */
     struct slice watches; /* the state of inotify and fanotify watches, encoded by notify_save() */
-    /* Node id, in `files` or `views`, of the directory that confines the mount; 0: none. */
+    /* Node id, in `files` or `views`, of the exported directory (--root with -o export), outside
+     * which requests are refused; 0: none. */
     uint64_t top;
 };
 
@@ -58,8 +61,8 @@ struct handover_state {
     struct handover_launch launch;
     struct handover_member member;
     struct handover_session session;
-    /* True if the descriptor of the remount service's marker file, or of the mount namespace, is
-     * passed after that of the FUSE device. */
+    /* Which descriptors are passed to the next process after the FUSE device's: the file that the
+     * remount service watches (`has_marker`), and the mount namespace (`has_namespace`). */
     bool has_marker, has_namespace;
     bool has_oom_score;
     int oom_score; /* the previous process's oom_score_adj */
@@ -71,7 +74,7 @@ void handover_state_encode(struct handover_state *state, struct buf *out);
 int handover_state_decode(struct slice bytes, struct handover_state *ret);
 void handover_state_free(struct handover_state *state);
 
-/* Returns a sealed memory file with `bytes`, or a negative errno. */
+/* Returns the descriptor of a sealed memfd that contains `bytes`, or a negative errno. */
 int handover_file_new(struct slice bytes);
 
 #endif

@@ -7,8 +7,9 @@
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_SUPERVISOR_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_SUPERVISOR_H
 
-/* Starts a worker for each handover until the mount ends, and returns the exit status. The first
- * worker's state (message H in control_socket.h) must be waiting in `channel`. */
+/* Starts a new process to serve the mount each time the current one hands it over, until the mount
+ * ends. Returns the exit status. The first process's saved state (message H in control_socket.h)
+ * must be waiting in the socket `channel`. */
 int supervisor_run(int channel, char **argv);
 
 #endif

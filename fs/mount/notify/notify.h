@@ -19,7 +19,7 @@ struct notify_config {
     int namespace;   /* the mount point's namespace; see mount/mount_namespace.h */
     bool is_part;    /* true if the mount shows only a subdirectory (--root) */
     unsigned device; /* the mount's minor device number */
-    bool debug;      /* true to log each replayed change */
+    bool debug;      /* true to log each remote change that is replayed for local watchers */
     /* The state from notify_save() in the mount's previous process; empty if there was none. */
     struct slice saved;
 };
@@ -29,14 +29,17 @@ struct notify_config {
 int notify_new(const struct notify_config *config, struct notify **ret_notify);
 /* Notes that `thread` has looked up a file, and so may be adding a watch. `notify` may be NULL. */
 void notify_note_request(struct notify *notify, uint32_t thread);
-/* Returns true if the kernel may cache a directory entry for the next `ms`, and then searches for
- * the watches that programs add through that entry. Returns false while there are watches, because
- * the replay needs every lookup, or if the search is too expensive. `notify` may be NULL. */
+/* Returns true if the kernel may cache a directory entry for the next `ms`, and then searches /proc
+ * for inotify watches that programs add without a lookup. Returns false while there are watches,
+ * because replaying remote changes for them needs every lookup, or if the search is too expensive.
+ * `notify` may be NULL. */
 bool notify_allow_caching(struct notify *notify, unsigned ms);
 struct replay *notify_replay(const struct notify *notify);
-/* Stops delivering events. Call it on the node's thread. */
+/* Stops delivering remote changes to inotify and fanotify watchers. Call it on the node's
+ * thread. */
 void notify_end(struct notify *notify);
-/* Stops the search for watches, and further posts to the node. Call it before the node is freed. */
+/* Stops the search for inotify and fanotify watches, and queues no more callbacks on the node's
+ * thread. Call it before the node is freed. */
 void notify_close(struct notify *notify);
 /* Frees `notify`. Call it after the node is freed and the FUSE device is closed. */
 void notify_free(struct notify *notify);
@@ -45,10 +48,10 @@ void notify_free(struct notify *notify);
 /* Stops replaying remote changes, after the one in progress. */
 void notify_stop_replay(struct notify *notify);
 bool notify_is_replaying(const struct notify *notify);
-/* Pauses the feed of remote changes, and starts listing the watched directories
- * (change_feed_pause()). */
+/* Pauses the feed of remote changes, and starts listing the watched directories, so that the
+ * mount's next process can find the changes that it has missed (change_feed_pause()). */
 void notify_pause(struct notify *notify);
-/* Returns true unless a listing of a watched directory has failed. */
+/* Returns false if notify_pause() has failed to list a watched directory, and otherwise true. */
 bool notify_has_baselines(const struct notify *notify);
 void notify_resume(struct notify *notify);
 void notify_save(struct notify *notify, struct buf *out);

@@ -17,12 +17,13 @@ struct replay_config {
 };
 
 int replay_new(const struct replay_config *config, struct replay **ret_replay);
-/* Hands the remote change `step` to the replay thread, which takes ownership of its contents. Only
- * one step runs at a time. No request may wait for the step: its calls need locks that programs
+/* Hands the remote change `step` to the replay thread, which repeats it as local system calls so
+ * that the kernel sends inotify events. The thread takes ownership of the step's contents. Only one
+ * step runs at a time. No FUSE request may wait for the step: its calls need locks that programs
  * hold while their own requests are served. */
 void replay_start(struct replay *replay, struct feed_step *step);
-/* Returns an eventfd(2) that is signalled when a step has ended, or replay_top() has become
- * known. */
+/* Returns an eventfd(2) that is signalled when a remote change has been replayed, or the node id of
+ * the mount point's directory (replay_top()) has become known. */
 int replay_done_fd(const struct replay *replay);
 /* Returns the FUSE node id of the directory at the mount point; 0 if it is not known yet. */
 uint64_t replay_top(const struct replay *replay);
@@ -45,13 +46,15 @@ bool replay_is_thread(const struct replay *replay, int64_t thread);
 const char *replay_secret(const struct replay *replay);
 void replay_confirm_directory(struct replay *replay, uint64_t directory);
 
-/* Returns the remote change being replayed; NULL if the replay thread's lookups must get the real
- * state. */
+/* Returns the remote change being replayed, during which the replay thread's lookups get the state
+ * before that change; NULL if they must get the current state. */
 const struct feed_step *replay_step(const struct replay *replay);
-/* These return the kernel's nodes of the step's source and target directories; 0 if none. */
+/* Returns the FUSE node id of the replayed change's source directory; 0 if none. */
 uint64_t replay_from(const struct replay *replay);
+/* Returns the FUSE node id of the replayed change's target directory; 0 if none. */
 uint64_t replay_to(const struct replay *replay);
-/* Records that the replayed call was acknowledged, so that replay_step() returns NULL. */
+/* Records that a FUSE handler has reported success for the replayed change, so that replay_step()
+ * returns NULL. */
 void replay_done(struct replay *replay);
 
 #endif

@@ -6,7 +6,8 @@
 
 #include "mount/fuse/ops.h"
 
-/* Returns ops_table with these handlers in place of the normal ones. */
+/* Returns the mount's FUSE handlers (ops_table), wrapped so that the calls which replay a remote
+ * change for inotify succeed without being executed. */
 struct fuse_lowlevel_ops replay_ops_table(void);
 
 #endif

@@ -17,8 +17,8 @@ struct watch_scan_config {
      * at most once. */
     void (*denied)(void *arg, uint32_t process);
     void *arg;
-    /* Wall-clock time at which the mount's previous process stopped; 0 if there was none. After
-     * such a process, the first report follows a full scan. */
+    /* Wall-clock time at which the mount's previous process stopped; 0 if there was none. If it is
+     * set, `found` is first called after a scan of all processes. */
     int64_t resumed_ns;
 };
 

@@ -39,15 +39,17 @@ bool s3_claim_read_form(struct s3_head *head, const struct s3_field *fields, siz
 
 /* ---- signature.c ---- */
 
-/* Verifies the claim's signature with the secret key, and sets *ret_signer up for the signed chunks
- * of the body. Returns false after s3_refuse(). `request` comes from s3_route_find(). */
+/* Verifies the request's signature, as parsed into `claim`, with the secret key, and sets
+ * *ret_signer up for the signed chunks of the body. Returns false after s3_refuse(). `request`
+ * comes from s3_route_find(). */
 bool s3_signature_verify(struct s3_head *head, const struct s3_request *request,
                          const struct s3_claim *claim, const char *secret,
                          struct s3_signer *ret_signer);
-/* These verify the next signature in a streamed body, of a chunk or of the trailer, and return true
- * if it is valid. `hash` is the SHA-256 of the signed bytes; `signature` is hexadecimal. */
+/* Returns true if the signature of the next chunk of an aws-chunked body is valid. `hash` is the
+ * SHA-256 of the signed bytes; `signature` is hexadecimal. */
 bool s3_signer_verify_chunk(struct s3_signer *signer, const struct s3_checksum *hash,
                             struct slice signature);
+/* Like s3_signer_verify_chunk(), for the signature of the body's trailer. */
 bool s3_signer_verify_trailer(struct s3_signer *signer, const struct s3_checksum *hash,
                               struct slice signature);
 

@@ -26,8 +26,9 @@ struct s3_index_batch {
     struct arena arena;
     const char **texts; /* the batch's names, sorted */
     size_t count, passed;
-    struct slice end; /* the earliest index position at which the next batch begins */
-    size_t taken;     /* how many of `texts` were returned */
+    /* Where this batch ends in the sorted name index; the next batch begins there or later. */
+    struct slice end;
+    size_t taken; /* how many of `texts` were returned */
     /* Number of entries, in all batches, that are not S3 keys, such as symbolic links. */
     size_t unlisted;
     const char *last_taken;
@@ -52,12 +53,13 @@ struct s3_directory {
  * While the result is S3_SORTED_UNKNOWN, call s3_directory_load() and try again. */
 enum s3_sorted_next s3_directory_next(struct s3_directory *directory, const char *after,
                                       const char **ret_name);
-/* Loads names that are greater than `after`, of which the caller expects to use at most `wanted`. A
- * directory that is gone has none. Calls `done` exactly once, never before it returns; only the
- * result's `error` and `why` are set. */
+/* Loads the directory's next names for an S3 listing: those greater than `after`, of which the
+ * caller expects to use at most `wanted`. A directory that is gone has none. Calls `done` exactly
+ * once, never before returning; only the result's `error` and `why` are set. */
 void s3_directory_load(struct s3_directory *directory, const char *after, size_t wanted,
                        vfs_done_fn *done, void *arg);
-/* Ends an S3 listing's read of a directory. A large scan's names beyond `after` stay cached. */
+/* Ends an S3 listing's read of a directory. If a large directory had to be read whole, its names
+ * beyond `after` stay cached for the next page. */
 void s3_directory_close(struct s3_directory *directory, const char *after);
 
 /* Returns how many directory entries this process has read for S3 listings. */

@@ -19,8 +19,9 @@ struct s3_walk_query {
      * first. If it is empty, the page has every key that was acknowledged before it began. */
     struct slice listing;
     bool with_metadata;
-    /* True to list object versions too. An item then has a `history` instead of `info`, unless it
-     * is a directory that has had no lock, and counts against the limit once for each version. */
+    /* True to list object versions too. An item then counts against the limit once for each
+     * version, and has a `history` instead of `info`, unless it is a directory that has never had
+     * an object lock. */
     bool with_versions;
 };
 
@@ -31,8 +32,9 @@ struct s3_listed {
     struct s3_metadata *metadata; /* the file's S3 metadata, if the query asks for it; else NULL */
     struct version_history history;
     struct object_version version; /* the listed object version; set by s3_walk_versions() */
-    /* The numbers in NextVersionIdMarker (s3_versions_marker()): the version's order in its key's
-     * list, and the order of an old version that a mount has made current, or 0. */
+    /* The numbers from which the next page of versions resumes (s3_versions_marker()). `place` is
+     * this version's sort key among its key's versions. `returned` is that of an old version which
+     * a mount has made current again, or 0. */
     uint64_t place, returned;
     bool is_noncurrent;
 };
@@ -45,8 +47,9 @@ struct s3_page {
 
 typedef void s3_page_fn(void *arg, const struct s3_page *page);
 
-/* Lists the request's bucket or, if it has none, the buckets that its identity sees. Either calls
- * `done`, which ends the request, or ends the request with an error; possibly before it returns. */
+/* Lists one page of the request's bucket or, if it names none, of the buckets that its access key
+ * may see. Either calls `done`, which ends the request, or ends the request with an error; possibly
+ * before it returns. */
 void s3_walk(struct s3_request *request, const struct s3_walk_query *query, s3_page_fn *done,
              void *arg);
 

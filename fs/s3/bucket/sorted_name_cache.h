@@ -36,10 +36,11 @@ void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count);
 void s3_sorted_remove(struct s3_sorted *names, const char **batch, size_t count);
 /* Drops the names that are not greater than `after`. */
 void s3_sorted_advance(struct s3_sorted *names, const char *after);
-/* These set and return the list's position in the storage nodes' logs of changed names
- * (directory_listing.h), which is empty at first. The slice is valid until the position is set
- * again. */
+/* Sets the position, in the storage nodes' logs of changed names, up to which the list is current
+ * (directory_scan.c). */
 void s3_sorted_set_position(struct s3_sorted *names, struct slice position);
+/* Returns the list's position in the logs of changed names, or an empty slice if none was set. The
+ * slice is valid until the position is set again. */
 struct slice s3_sorted_position(const struct s3_sorted *names);
 /* Frees a sorted list of names. Accepts NULL. */
 void s3_sorted_free(struct s3_sorted *names);
@@ -54,13 +55,15 @@ enum s3_sorted_next {
 enum s3_sorted_next s3_sorted_next(const struct s3_sorted *names, const char *after,
                                    const char **ret_name);
 
-/* Hands `names` over to the pool, which caches them under the labels `directory` and `listing`. The
- * pool frees them after S3_SORTED_KEEP_MS, or sooner if it has many. Names without a position are
- * kept only for a `listing` that is not empty. */
+/* Hands `names` over to the pool, which caches them for later pages of the S3 listing with the ID
+ * `listing` in `directory`. The pool frees them after S3_SORTED_KEEP_MS, or sooner if it has many.
+ * If `listing` is empty, they are kept only if they have a change-log position
+ * (s3_sorted_set_position()). */
 void s3_sorted_keep(struct s3_sorted *names, struct slice directory, struct slice listing);
-/* Removes from the cache, and returns, the list of `directory` that begins closest before or at
- * `after`, and does not end there because it was cut. It must be that of `listing` or, if `listing`
- * is empty, have a position. Returns NULL if there is none. */
+/* Takes out of the cache the sorted names of `directory` from which a listing can continue after
+ * the name `after`; of several lists, the one that begins closest to it. The list must have been
+ * cached for the ID `listing` or, if that is empty, have a change-log position
+ * (s3_sorted_set_position()). Returns NULL if there is none. */
 struct s3_sorted *s3_sorted_take(struct s3_name_pool *pool, struct slice directory,
                                  struct slice listing, const char *after);
 

@@ -40,8 +40,10 @@ void daily_record_decode(struct slice value, struct daily_record *ret);
 void daily_record_encode(const struct daily_record *record, struct buf *out);
 
 struct daily_time {
-    uint64_t now_s; /* lower bound of the cluster's trusted clock, in seconds since the epoch */
-    /* Upper bound of the trusted clock; a record dated later was made with a wrong clock. */
+    /* Earliest possible current time by the cluster's trusted clock, in seconds since the epoch. */
+    uint64_t now_s;
+    /* Latest possible current time, in seconds since the epoch; a record dated later was made with
+     * a wrong clock. */
     uint64_t most_s;
     uint64_t day_s;
 };

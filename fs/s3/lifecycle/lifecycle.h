@@ -13,7 +13,8 @@ int64_t s3_lifecycle_day_s(void);
 void s3_lifecycle_reply(struct s3_request *request, const struct stat *attr,
                         const struct slice *tags);
 
-/* Like s3_lifecycle_reply(), for the object that the request has just stored. */
+/* Adds the header x-amz-expiration if a rule will delete the object that the request has just
+ * stored. */
 void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
                                const struct s3_metadata *metadata);
 

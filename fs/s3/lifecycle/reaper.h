@@ -28,30 +28,31 @@ typedef void reaper_step_fn(struct reaper *reaper);
 
 /* The top directory of the store, whose entries are the buckets. */
 struct reaper_top {
-    /* Possible bucket names from the current page of the listing, each ending with a NUL. */
+    /* Possible bucket names from the current page of the listing of the store's root, each ending
+     * with a NUL. */
     struct buf names;
     size_t at;      /* offset of the next name in `names` */
-    uint64_t next;  /* cookie of the listing's next page */
-    bool is_listed; /* true if the listing has no further page */
+    uint64_t next;  /* readdir cookie of the next page of the store's root directory */
+    bool is_listed; /* true once the store's root directory has been listed to its end */
 };
 
 /* A version of reaper->key, to be checked against the rules. */
 struct reaper_version {
     size_t position; /* index of the version in the object's history; 0 is the current version */
     size_t newer;    /* how many newer versions are noncurrent and have data */
-    /* The version's tags, set once it is in a batch; empty if they do not matter. */
+    /* The version's S3 tags, set once it is queued for deletion; empty if they do not matter. */
     struct slice tags;
 };
 
 /* Expired versions of reaper->key, which one versions_change() deletes. */
 struct reaper_batch {
     struct reaper_version *versions;
-    /* The identity of each entry of `versions`, for versions_change(). */
+    /* For each entry of `versions`, the identity by which versions_change() deletes it. */
     struct pruned_version *pruned;
     size_t count, size;
     struct arena tags;
-    /* True if the newest noncurrent version stays only because it may have been replaced as late as
-     * the history's `replaced_ns`. */
+    /* True if the newest noncurrent version has expired by the listed times, but is kept because a
+     * mount may have replaced it more recently (the history's `replaced_ns`). */
     bool is_postponed;
 };
 
@@ -64,7 +65,7 @@ struct reaper {
     void *arg;
     struct reaper_top top;
 
-    /* The current bucket. */
+    /* The name of the bucket whose lifecycle rules are being applied. */
     const char *name;
     struct vfs_node *bucket;
     uint64_t inode_number;
@@ -93,35 +94,37 @@ struct reaper {
     char upload_prefix[UPLOAD_PREFIX_SIZE];
 };
 
-/* Starts one pass over all buckets, which adds its counts to `totals`. Calls `done` once, never
- * before returning. `face` and `totals` must last until then. */
+/* Starts one pass that applies the lifecycle rules of all buckets, and adds its counts to `totals`.
+ * Calls `done` once, never before returning. `face` and `totals` must last until then. */
 void reaper_start(struct reaper *reaper, struct vfs *vfs, const struct store_face *face,
                   uint64_t *totals, void (*done)(void *arg), void *arg);
-/* Pauses the reaper before its next deletion, or resumes it. */
+/* Pauses the expiry of objects before the next deletion, or resumes it. */
 void reaper_pause(struct reaper *reaper, bool is_paused);
-/* Frees the state of an unfinished pass. Call it after the node has stopped. */
+/* Frees the state of an unfinished pass over the buckets. Call it after the node has stopped. */
 void reaper_abandon(struct reaper *reaper);
 
 /* ---- for the steps ---- */
 
-/* These expire the current objects, the versions and the uploads of one bucket. Each ends with
- * reaper_next_step(), unless reaper_confirm() or reaper_continue() skips to the next bucket. */
+/* Deletes the expired current objects of one bucket. Ends with reaper_next_step(), unless
+ * reaper_confirm() or reaper_continue() skips to the next bucket. */
 void reaper_objects(struct reaper *reaper);
+/* Like reaper_objects(), for the bucket's object versions. */
 void reaper_versions(struct reaper *reaper);
+/* Like reaper_objects(), for the bucket's multipart uploads. */
 void reaper_uploads(struct reaper *reaper);
 void reaper_next_step(struct reaper *reaper);
 
 /* Reads the bucket, its rules and the trusted time again. Runs `next` if the bucket's name and
  * rules are unchanged, and otherwise skips to the next bucket. */
 void reaper_confirm(struct reaper *reaper, reaper_step_fn *next);
-/* Takes the result of a call about reaper->key, and runs `next`. Counts an error as a failure,
- * unless it means that the object has changed or gone. After an outage, skips to the next bucket
- * instead. */
+/* Handles the result of a vfs call on the object reaper->key, and runs `next`. Counts an error as a
+ * failure, unless it means that the object has changed or gone. After an outage, skips to the next
+ * bucket instead. */
 void reaper_continue(struct reaper *reaper, const struct vfs_result *result, reaper_step_fn *next);
 
 void reaper_set_key(struct reaper *reaper, const char *directory, struct slice name);
-/* Returns true if the rules expire this object, version or upload by the trusted time. Its
- * `since_s` may come from any machine's clock. */
+/* Returns true if, by the cluster's trusted clock, the lifecycle rules have expired this object,
+ * version or upload. `subject.since_s` may come from any machine's clock. */
 bool reaper_is_due(const struct reaper *reaper, struct lifecycle_subject subject);
 /* Returns the S3 object's encoded tags from a result of vfs_inspect(); empty, not NULL, if none. */
 const struct slice *reaper_tags_of(const struct vfs_result *found);

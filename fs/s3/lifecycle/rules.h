@@ -68,8 +68,8 @@ struct lifecycle_subject {
     size_t newer_noncurrent; /* for a noncurrent version, the number of newer noncurrent versions */
 };
 
-/* Returns the time from which a file's age counts. A program can set any mtime, so that alone would
- * make a file expire as soon as `cp -p` has copied it. */
+/* Returns the time from which a file's age counts: the later of its mtime and ctime. A program can
+ * set any mtime, so that alone would make a file expire as soon as `cp -p` has copied it. */
 int64_t lifecycle_written_s(const struct stat *attr);
 
 struct lifecycle_expiry {
@@ -77,12 +77,12 @@ struct lifecycle_expiry {
     const struct lifecycle_rule *rule; /* the rule that causes the expiry; NULL: none */
 };
 
-/* Returns the earliest expiry by any enabled rule. As in Amazon S3, a number of days ends at the
- * following midnight UTC. A day has `day_s` seconds. */
+/* Returns when `subject`, an object, version or upload, first expires under any enabled rule. As in
+ * Amazon S3, a number of days ends at the following midnight UTC. A day has `day_s` seconds. */
 struct lifecycle_expiry lifecycle_judge(const struct lifecycle *lifecycle,
                                         const struct lifecycle_subject *subject, int64_t day_s);
-/* Returns true if an enabled rule has an action for this kind, and may cover a key that starts with
- * `directory`. */
+/* Returns true if an enabled rule expires items of `kind`, such as noncurrent versions, and may
+ * cover a key that starts with `directory`. */
 bool lifecycle_reaches(const struct lifecycle *lifecycle, enum lifecycle_kind kind,
                        const char *directory);
 

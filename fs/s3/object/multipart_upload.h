@@ -37,8 +37,8 @@ struct s3_upload_checksum {
     enum s3_checksum_type type;
 };
 struct s3_upload_checksum s3_upload_checksum_of(const struct vfs_result *upload);
-/* Returns the object key of a multipart upload in any state, or NULL if an earlier release has
- * already joined its parts. */
+/* Returns the object key of a multipart upload, or NULL if none is stored, which happens when an
+ * earlier toystore release has begun to complete the upload. */
 const struct slice *s3_upload_key_of(const struct vfs_result *upload);
 
 struct s3_upload {
@@ -97,8 +97,8 @@ void s3_upload_write_owners(struct s3_xml *xml);
 
 /* ---- upload_find.c ---- */
 
-/* Opens the upload's file with vfs_edit(), sets `file`, `is_open` and `checksum`, and
- * calls `done`. -ENOENT: there is no such upload. */
+/* Opens the upload's file for writing (vfs_edit()), sets upload->file, ->is_open and ->checksum,
+ * and calls `done`. -ENOENT: there is no such upload. */
 void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
 /* Deletes the upload's file, and calls `done`. -ENOENT: there is no such upload. */
 void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
@@ -113,8 +113,8 @@ enum s3_credit { S3_CREDIT_REPLACED, S3_CREDIT_OTHER_UPLOADS };
 bool s3_upload_find_credit(struct s3_upload *upload, enum s3_credit kind,
                            const struct vfs_result *refusal, vfs_done_fn *done, void *arg);
 void s3_upload_drop_credit(struct s3_upload *upload);
-/* Lets quota checks in the upload's directory disregard `files` files and `bytes` bytes, plus the
- * upload's quota credit; see vfs_discount(). */
+/* Lets quota checks in the upload's directory disregard `files` files and `bytes` bytes that are
+ * about to be freed, plus those that s3_upload_find_credit() has found; see vfs_discount(). */
 void s3_upload_discount(const struct s3_upload *upload, unsigned files, uint64_t bytes);
 
 /* ---- upload_expiry.c ---- */
@@ -130,14 +130,15 @@ struct s3_scan *s3_scan_uploads(struct vfs *vfs, const char *prefix, s3_scan_fn 
  * `bucket`. */
 struct s3_scan *s3_scan_bucket_uploads(struct vfs *vfs, struct vfs_node *bucket, const char *prefix,
                                        s3_scan_fn *visit, vfs_done_fn *done, void *arg);
-/* Returns the directory that holds the upload being visited. */
+/* Returns the directory that holds the upload for which the scan is calling its `visit`. */
 struct vfs_node *s3_scan_directory(const struct s3_scan *scan);
 /* Returns true if the upload being visited has not changed for seven days: by the trusted clock if
  * the cluster has one, and otherwise by this node's. */
 bool s3_upload_is_idle(const struct s3_scan *scan, const struct vfs_result *upload);
-/* Makes the scan add each upload that it removes from now on to *counter. */
+/* Makes a scan of multipart uploads increment *counter for each upload that it removes from now
+ * on. */
 void s3_scan_count_removed(struct s3_scan *scan, uint64_t *counter);
-/* Frees an unfinished scan, after the node has stopped. Accepts NULL. */
+/* Frees an unfinished scan of multipart uploads, after the node has stopped. Accepts NULL. */
 void s3_scan_abandon(struct s3_scan *scan);
 
 #endif

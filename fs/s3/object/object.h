@@ -58,7 +58,8 @@ int s3_object_find(const struct vfs_result *found, const char *key,
                    struct s3_object_info *ret_info);
 
 enum { S3_ETAG_XATTR_SIZE = 96 };
-/* Formats the value of XATTR_ETAG, which holds only for a file of this size and mtime. */
+/* Formats the extended attribute that stores `etag` (XATTR_ETAG). It is valid only while the file
+ * has this size and mtime. */
 struct slice s3_etag_xattr(const char *etag, uint64_t size, struct timespec modified,
                            char buffer[S3_ETAG_XATTR_SIZE]);
 
@@ -90,7 +91,8 @@ bool s3_metadata_take(struct s3_metadata *metadata, struct s3_request *request, 
  * `metadata`. `which` has the S3_METADATA_* flags. */
 void s3_metadata_copy(struct s3_metadata *metadata, const struct vfs_result *found, const char *key,
                       unsigned which);
-/* Drops a Content-Type that `key` implies, so that a small object needs no file record. */
+/* Drops a Content-Type that the name `key` implies anyway, so that a small object can be stored
+ * without a separate record for its extended attributes. */
 void s3_metadata_simplify(struct s3_metadata *metadata, const char *key);
 /* Adds the object's metadata to the response, with the request's response-* overrides. */
 void s3_metadata_reply(struct s3_request *request, const struct vfs_result *found);
@@ -122,13 +124,15 @@ enum s3_write_result {
  * call for S3_WRITE_VFS_ERROR, and may otherwise be NULL. */
 void s3_fail_result(struct s3_request *request, enum s3_write_result result,
                     const struct vfs_result *cause);
-/* Like s3_fail_result(), for a vfs call that has failed to change an object or a bucket. */
+/* Ends the request with the S3 error for `cause`, a vfs call that has failed to change an object or
+ * a bucket. */
 void s3_fail_write(struct s3_request *request, const struct vfs_result *cause);
 
 /* ---- empty_directory_removal.c ---- */
 
-/* Removes the empty implicit directories that interrupted requests have left in the request's
- * bucket. -ENOTEMPTY: it has other entries, and `why` names one. */
+/* Removes the empty directories that were created only as parents of keys, and that interrupted
+ * requests have left in the request's bucket. -ENOTEMPTY: the bucket has other entries, and the
+ * result's `why` names one. */
 void s3_prune_empty(struct s3_request *request, vfs_done_fn *done, void *arg);
 
 /* ---- upload_expiry.c ---- */

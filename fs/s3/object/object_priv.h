@@ -25,8 +25,8 @@ struct s3_conditions {
 };
 enum s3_verdict { S3_HOLDS, S3_UNMODIFIED, S3_FAILS };
 
-/* Returns the request's four conditional headers: `prefix` followed by "match", "none-match",
- * "modified-since" and "unmodified-since". */
+/* Returns the values of the request's four conditional headers, whose names are `prefix` (such as
+ * "if-") followed by "match", "none-match", "modified-since" and "unmodified-since". */
 struct s3_conditions s3_conditions_of(struct s3_request *request, const char *prefix);
 /* Evaluates the If-* conditions against an existing object, in the order of RFC 9110, section
  * 13.2.2. */
@@ -41,16 +41,18 @@ const char *s3_etag_quoted(struct s3_request *request, const char *etag);
 struct s3_writer {
     struct s3_request *request;
     struct s3_metadata *metadata;
-    struct vfs_file *file; /* the staged file with the object's data; NULL for a directory */
+    /* The still nameless file with the object's data; NULL for a directory. */
+    struct vfs_file *file;
 
-    /* The caller sets these before s3_writer_publish(). */
+    /* The object's size in bytes. The caller sets it, and the fields up to `upload`, before
+     * s3_writer_publish(). */
     uint64_t size;
     char etag[S3_ETAG_SIZE];
     struct s3_object_checksum checksum; /* the object's checksum; kind NONE if it has none */
     struct timespec modified;           /* the object's mtime; zero: the current time */
     const char *upload; /* ID of the multipart upload that is being completed, or NULL */
 
-    /* The caller reads these in `done`. */
+    /* Whether the object was stored, or why not. The caller reads this and `cause` in `done`. */
     enum s3_write_result result;
     struct vfs_result cause; /* the vfs call that failed; all zeroes if none did */
 
@@ -64,11 +66,12 @@ struct s3_writer {
     void *arg;
 };
 
-/* Creates a writer, and stages its `file` for the caller to fill. Both the writer and `metadata`
- * last as long as the request. Nothing is visible yet, not even the key's directories. */
+/* Creates the state for storing the request's object, with a nameless `file` for the caller to
+ * fill. Both the writer and `metadata` last as long as the request. Nothing is visible yet, not
+ * even the key's directories. */
 struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata);
-/* Creates a writer like s3_writer_new(), but stages no file. The caller sets `file` later, and the
- * writer closes it. */
+/* Creates the state for storing the request's object, like s3_writer_new(), but without a file. The
+ * caller sets `file` later, and the writer closes it. */
 struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata *metadata);
 /* Publishes the object durably if the request's If-Match and If-None-Match hold, and calls `done`,
  * also after a failure. Ends the request instead if s3_settings_load() fails. Call it only once. */
@@ -86,16 +89,18 @@ void s3_writer_store_checksum(struct s3_writer *writer);
 /* Returns the checksum that is stored for the object's current contents, or one of kind NONE. */
 struct s3_object_checksum s3_stored_checksum(const struct vfs_result *found,
                                              const struct s3_object_info *object);
-/* Finds the stored checksum, or else computes those of a small object. Returns their number. */
+/* Fills `ret` with the object's stored checksum or, if there is none and the object has at most
+ * VFS_SMALL_MAX bytes, with checksums computed now. Returns their number. */
 size_t s3_object_checksums(const struct vfs_result *found, const struct s3_object_info *object,
                            struct s3_object_checksum ret[S3_CHECKSUMS_MAX]);
 /* Finds the checksum of part `number` of `count`. `kind` is that of the object's checksum. Returns
  * false if it is not stored. */
 bool s3_part_checksum(const struct vfs_result *found, enum s3_checksum_kind kind, unsigned number,
                       unsigned count, struct s3_checksum *ret);
-/* Copies the sizes and checksums of an object's parts, which must follow its ETag. */
+/* Copies the part sizes and part checksums of the multipart object `found` to `metadata`. A copy
+ * that keeps the object's ETag needs them too. */
 void s3_metadata_copy_parts(struct s3_metadata *metadata, const struct vfs_result *found);
-/* Writes the checksums' elements and <ChecksumType>; nothing for the kind NONE. */
+/* Writes an XML element for each checksum, and <ChecksumType>; nothing for the kind NONE. */
 void s3_xml_checksums(struct s3_xml *xml, const struct s3_object_checksum *checksums, size_t count);
 /* Adds the checksum headers, if the request asks for them, to a response with `size` bytes of the
  * object. `part` is the number of the part that these are, or 0. */
@@ -134,7 +139,7 @@ struct s3_transfer {
      * digests. */
     bool keeps_etag;
 
-    /* Results. */
+    /* The ETag of the copy source. This field and the next three are the transfer's results. */
     char source_etag[S3_ETAG_SIZE];
     uint64_t size;
     uint8_t md5[S3_MD5_SIZE];
@@ -153,12 +158,14 @@ struct s3_transfer {
     void *arg;
 };
 
-/* Allocates a transfer whose source is the request's body. It lasts as long as the request. */
+/* Allocates the state for writing the request's body into a file. It lasts as long as the
+ * request. */
 struct s3_transfer *s3_transfer_new(struct s3_request *request);
 /* Opens the request's copy source and makes it the transfer's source in place of the body. Checks
  * the source's conditions and range, and then calls `done`. */
 void s3_transfer_open_source(struct s3_transfer *transfer, vfs_done_fn *done, void *arg);
-/* Moves all the data into `to` at `offset`, sets the results, and calls `done`. */
+/* Writes the request's body or copy source into transfer->to at transfer->offset, sets the
+ * transfer's size and digests, and calls `done`. */
 void s3_transfer_run(struct s3_transfer *transfer, s3_step_fn *done, void *arg);
 
 #endif

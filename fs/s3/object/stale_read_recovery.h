@@ -11,9 +11,10 @@
 
 struct s3_reopen;
 
-/* Remembers which contents `found` has: an object that was opened as `key` in `bucket`, with the
- * version ID `wanted`, or NULL. `*file` is its open file. The result lasts as long as the request,
- * and so must `bucket`, `key` and `file`. It is NULL if the bucket can have no versions. */
+/* Records which object version is being read, so that s3_reopen() can open it again if the object
+ * is replaced meanwhile. `found` was opened as `key` in `bucket`, with the version ID `wanted`, or
+ * NULL; `*file` is its open file. The result lasts as long as the request, and so must `bucket`,
+ * `key` and `file`. It is NULL if the bucket can have no versions. */
 struct s3_reopen *s3_reopen_new(struct s3_request *request, struct vfs_node *bucket,
                                 const char *key, const char *wanted, const struct vfs_result *found,
                                 struct vfs_file **file);

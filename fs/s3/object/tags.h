@@ -15,9 +15,10 @@ enum s3_error s3_tags_from_xml(const struct s3_element *tagging, size_t count_ma
 enum s3_error s3_tags_from_header(struct slice header, struct buf *ret_stored,
                                   const char **ret_why);
 
-/* These write stored tags as the XML element <TagSet>, and count them. A mount can store any bytes,
- * so both treat an invalid set of tags as empty. */
+/* Writes stored tags as the XML element <TagSet>. A mount can store any bytes, so an invalid set of
+ * tags counts as empty. */
 void s3_tags_to_xml(struct slice stored, struct s3_xml *xml);
+/* Returns the number of stored tags; 0 if they are invalid. */
 size_t s3_tags_count(struct slice stored);
 /* Returns true if `stored` has every tag of `wanted`, which is in the same form. */
 bool s3_tags_include(struct slice stored, struct slice wanted);

@@ -19,8 +19,9 @@ static inline bool s3_is_versioned(const struct s3_request *request, const char 
 
 /* ---- configuration.c ---- */
 
-/* Reads the bucket's settings into the request, and for a change under object lock the trusted
- * time. Then calls `next`, perhaps before returning, or ends the request if a read fails. */
+/* Reads the bucket's settings into the request, and for a change under object lock also the
+ * cluster's trusted clock. Then calls `next`, perhaps before returning, or ends the request if a
+ * read fails. */
 void s3_settings_load(struct s3_request *request, s3_step_fn *next, void *arg);
 /* Turns versioning and object lock on for a bucket that has just been created. Then calls `next`
  * with the request, or ends the request. */
@@ -34,11 +35,12 @@ void s3_bucket_remove(struct s3_request *request, vfs_done_fn *done, void *arg);
 /* ---- version_lookup.c: these end the request if a version is missing or is a delete marker ----
  */
 
-/* Like vfs_inspect() or vfs_inspect_open() of the request's key, for its versionId if it has one.
- * Adds the headers that describe the version. */
+/* Looks up the request's object, in the version that its versionId names if it has one, and with
+ * VERSIONS_OPEN also opens it. The result is that of vfs_inspect() or vfs_inspect_open(). Adds the
+ * response headers that describe the version. */
 void s3_object_inspect(struct s3_request *request, enum versions_access access, vfs_done_fn *done,
                        void *arg);
-/* Like vfs_inspect_open() of the request's copy source, which is in `bucket`. */
+/* Looks up and opens the request's copy source, which is in `bucket`, like vfs_inspect_open(). */
 void s3_source_inspect(struct s3_request *request, struct vfs_node *bucket, vfs_done_fn *done,
                        void *arg);
 /* Parses the version ID `text` like s3_version_read(), but ends the request and returns false if it
@@ -50,20 +52,22 @@ void s3_fail_marker(struct s3_request *request, const struct object_version *mar
 
 /* ---- version_write.c ---- */
 
-/* Returns the extended attribute that preserves a file's ETag in a clone, for `on_adoption`. The
- * ETag of a large file from a mount is derived from its FILEID, which a clone does not share. */
+/* Returns the extended attribute that preserves a file's ETag when the file is cloned to become a
+ * stored version (versions_change.on_adoption). The ETag of a large file from a mount is derived
+ * from its FILEID, which a clone does not share. */
 struct vfs_xattr s3_keep_etag(const struct vfs_result *file);
-/* Initializes a versions_change with the time, and whether the request bypasses governance. */
+/* Returns a change of an object's versions with `action`, the current time, and whether the request
+ * bypasses GOVERNANCE retention. */
 struct versions_change s3_version_change(struct s3_request *request, enum versions_action action);
 /* Chooses the ID of the version that the request will store, for its response. An `upload` always
  * gives the same ID, so a repeated completion adds no second version. Call it again after
  * s3_settings_load(). */
 void s3_version_choose(struct s3_request *request, const char *upload);
-/* Installs the writer's staged file as a new object version: vfs_install() for a versioned
- * bucket. */
+/* Makes the writer's finished file the key's new version: vfs_install() for a versioned bucket. */
 void s3_version_install(struct s3_writer *writer, const struct vfs_placement *placement,
                         vfs_done_fn *done, void *arg);
-/* Like vfs_set() of extended attributes, for the version that s3_object_inspect() has found. */
+/* Changes the extended attributes of the object version that s3_object_inspect() has found, like
+ * vfs_set(). */
 void s3_version_set(struct s3_request *request, const struct vfs_attributes *attributes,
                     vfs_done_fn *done, void *arg);
 
@@ -72,12 +76,14 @@ void s3_version_set(struct s3_request *request, const struct vfs_attributes *att
 /* Reads the x-amz-object-lock-* headers into metadata->lock. Ends the request and returns false if
  * they are invalid, or if the object cannot be locked. */
 bool s3_lock_take(struct s3_metadata *metadata, struct s3_request *request);
-/* Returns the lock of a new version whose upload asked for `given`. A retention overrides the
- * bucket's default, even if it has ended, as in a migrated bucket: the version then has none. */
+/* Returns the object lock of a new version whose upload asked for `given`. Without a retention in
+ * `given`, the bucket's default applies. If the given retention has already ended, as in a migrated
+ * bucket, the version gets none. */
 struct version_lock s3_lock_of_upload(const struct s3_request *request, struct version_lock given,
                                       int64_t created_ns);
-/* These save metadata->lock in a multipart upload's extended attributes, and read it back. */
+/* Adds the object lock metadata->lock to a multipart upload's extended attributes in `metadata`. */
 void s3_lock_save(struct s3_metadata *metadata);
+/* Reads metadata->lock back from a multipart upload's extended attributes. */
 void s3_lock_restore(struct s3_metadata *metadata, const struct vfs_result *upload);
 void s3_lock_reply(struct s3_request *request, const struct version_lock *lock);
 
@@ -88,7 +94,7 @@ struct s3_version_delete {
     struct s3_request *request;
     const char *key;
     const char *version; /* ID of the version to delete; NULL: add a delete marker */
-    /* Evaluates the request's conditions; NULL if there are none. */
+    /* Returns true if the request's preconditions hold for `object`; NULL if there are none. */
     bool (*holds)(void *arg, const struct s3_object_info *object);
     /* Called with the deletion's result; `why` is an error message, or NULL. */
     void (*done)(void *arg, enum s3_error error, const char *why);
@@ -104,21 +110,27 @@ void s3_version_delete(struct s3_version_delete *removal);
 
 /* ---- directory_lock.c ---- */
 
-/* Returns true if `key` is a directory object that may have a lock. */
+/* Returns true if `key` ends with "/" and the bucket has object lock, so that a hidden version may
+ * hold a lock for that directory. */
 bool s3_has_stand_in(const struct s3_request *request, const char *key);
-/* Returns true if the request's directory object can be locked: no member is too old, and the key
- * is short enough to append the name of its stand-in, the hidden version that holds the lock. */
+/* Returns true if the request's directory object (a key that ends with "/") can be locked: no
+ * cluster member runs too old a release, and the key is short enough to append the name of the
+ * hidden version that holds the lock. */
 bool s3_directory_is_lockable(struct s3_request *request);
-/* These are versions_open() of the request's key and versions_read(), for an S3 directory object (a
- * key that ends with "/"). Its history is empty unless it has had an object lock. */
+/* Looks up the version `id` (NULL: the current one) of the request's directory object, a key that
+ * ends with "/", like versions_open(). */
 void s3_directory_open(struct s3_request *request, const struct version_id *id,
                        struct object_version *ret, vfs_done_fn *done, void *arg);
+/* Reads the versions of the directory object `key`, like versions_read(). There are none unless it
+ * has had an object lock. */
 void s3_directory_history(struct s3_request *request, const char *key, struct version_history *ret,
                           vfs_done_fn *done, void *arg);
-/* Like vfs_install_directory() of the writer's key. Then adds the upload's lock, if it has one. */
+/* Creates the directory object for the writer's key, like vfs_install_directory(). Then adds the
+ * object lock that the upload has, if any. */
 void s3_directory_install(struct s3_writer *writer, const struct vfs_placement *placement,
                           vfs_done_fn *done, void *arg);
-/* Like versions_change() of the request's key, for VERSIONS_RETAIN and VERSIONS_HOLD. */
+/* Sets the retention (VERSIONS_RETAIN) or the legal hold (VERSIONS_HOLD) of the request's directory
+ * object, like versions_change(). */
 void s3_directory_lock(struct s3_request *request, const struct versions_change *change,
                        vfs_done_fn *done, void *arg);
 /* Deletes the hidden version that holds a directory object's lock, but not the directory; -EACCES
@@ -132,7 +144,8 @@ void s3_directory_delete_version(struct s3_request *request, const char *key,
 struct s3_listed;
 struct s3_page;
 struct s3_walk_query;
-/* Like s3_walk(), with an item for each version. `after` is the version-id-marker, or NULL. */
+/* Lists one page of the bucket like s3_walk(), with an item for each object version. `after` is the
+ * version-id-marker, or NULL. */
 void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *query,
                       const char *after, void (*done)(void *arg, const struct s3_page *page),
                       void *arg);
@@ -144,8 +157,9 @@ const char *s3_versions_marker(struct s3_request *request, const struct s3_liste
 
 /* ---- key_change_queue.c ---- */
 
-/* Like versions_change() in the request's bucket, after this node's earlier changes of the key.
- * `key` and the pointers in `change` must last until `done`. */
+/* Applies `change` to the versions of `key` in the request's bucket (versions_change()), once this
+ * node's earlier changes of that key have ended. `key` and the pointers in `change` must last until
+ * `done`. */
 void s3_versions_change(struct s3_request *request, const char *key,
                         const struct versions_change *change, struct object_version *ret,
                         vfs_done_fn *done, void *arg);
