@@ -10,7 +10,7 @@ struct change_feed;
 
 struct change_feed_config {
     struct fs *fs;
-    /* called, possibly synchronously, when change_feed_take() may have a step */
+    /* called, possibly synchronously, when change_feed_take() may have a remote change to replay */
     void (*ready)(void *arg);
     void *arg;
 };
@@ -20,7 +20,7 @@ struct change_feed *change_feed_new(const struct change_feed_config *config);
 void change_feed_free(struct change_feed *feed);
 
 /* Sets the node id of the directory at the mount point, which may differ from the store's root.
- * With 0 (not known yet), steps have no paths. */
+ * With 0 (not known yet), the feed reports changes without paths. */
 void change_feed_set_top(struct change_feed *feed, uint64_t node);
 
 /* A watched file or directory, by node id, and its inotify(7) event mask. */
@@ -32,8 +32,9 @@ struct feed_watch {
  * are reported too. */
 void change_feed_set_watches(struct change_feed *feed, const struct feed_watch *watches,
                              size_t count, int64_t since_ns);
-/* Queues a change notification from toystore_on_change(), to be turned into steps. Ignores it if
- * the feed is not subscribed to its directory, or if the change has already been reported. */
+/* Queues a change notification from toystore_on_change(), to be turned into system calls that
+ * replay the change for local watchers. Ignores it if the feed is not subscribed to its directory,
+ * or if the change has already been reported. */
 void change_feed_on_change(struct change_feed *feed, const struct toystore_changed *changed);
 
 enum feed_step_type {
@@ -55,7 +56,8 @@ struct feed_place {
  * inode, so the step must use that node. It then needs no path: `directory` may be NULL. */
 struct feed_watched {
     uint64_t node; /* kernel node id of the watched file; 0: the file has no watch */
-    bool survives; /* true if the file loses a name in this step, but has another hard link */
+    /* true if the file loses a name in this remote change, but has another hard link */
+    bool survives;
 };
 
 struct feed_step {
@@ -63,18 +65,20 @@ struct feed_step {
     struct feed_place from, to;
     struct toystore_op file; /* FILEID of the file that changed */
     uint32_t mode;           /* file type (S_IFMT bits) of the file that changed */
-    bool replaces; /* true if the step overwrites another file, whose FILEID is in `replaced` */
+    /* true if this remote change overwrites another file, whose FILEID is in `replaced` */
+    bool replaces;
     struct toystore_op replaced;
     uint32_t replaced_mode;
-    bool linked;     /* the file has other hard links */
-    bool has_data;   /* the file is not empty, or was written */
+    bool linked;     /* true if the changed file has other hard links */
+    bool has_data;   /* true if the changed file is not empty, or was written */
     uint32_t events; /* the inotify events that watchers want */
     int64_t mtime_ns;
     struct feed_watched watched, replaced_watched;
 };
 
-/* Removes the next step to replay from the feed, and stores it in *ret, which the caller frees with
- * feed_step_free(). Returns false if no step is ready. */
+/* Removes the next step (a remote change to replay as a local system call) from the feed, and
+ * stores it in *ret, which the caller frees with feed_step_free(). Returns false if no step is
+ * ready. */
 bool change_feed_take(struct change_feed *feed, struct feed_step *ret);
 void feed_step_free(struct feed_step *step);
 
@@ -91,11 +95,12 @@ bool change_feed_answer_old_entry(struct fs *fs, uint64_t parent, struct slice k
 bool change_feed_answer_node(struct fs *fs, uint64_t node, bool counted, fs_done_fn *done,
                              void *arg);
 /* Answers a lookup, by calling `done`, with the directory that the kernel has cached as `name` in
- * `parent`, even if it has since been renamed or removed: steps are replayed in order, and an
- * earlier one may need the old path. Returns false if the kernel has none. */
+ * `parent`, even if it has since been renamed or removed: remote changes are replayed in order, and
+ * an earlier one may need the old path. Returns false if the kernel has none. */
 bool change_feed_answer_directory(struct fs *fs, uint64_t parent, const char *name,
                                   fs_done_fn *done, void *arg);
-/* Records that a replayed rmdir has removed the kernel's dentry. */
+/* Records that the kernel has dropped the dentry at `key`, in the local replay of another mount's
+ * rmdir. */
 void change_feed_note_rmdir(struct fs *fs, uint64_t parent, struct slice key);
 /* Moves the inode of a directory from the name `from` to the name `to`, and expires its cached
  * state, after the kernel has replayed a remote rename of that directory. */

@@ -28,8 +28,9 @@ struct entry_state {
     enum toystore_kind kind;
     struct toystore_op op, record_op, file;
     struct toystore_attributes attributes;
-    /* Not 0: only the file's identity is known. Any change from this time on counts as a write,
-     * because an old mtime does not prove that the contents are the same. */
+    /* If not 0, only the file's identity is known, not its earlier attributes. Any change from this
+     * wall time on counts as a write, because an old mtime does not prove that the contents are the
+     * same. */
     int64_t unknown_since_ns;
 };
 
@@ -62,12 +63,13 @@ struct event {
     bool outdated;
     enum event_state state;
     struct entry_state was, is;
-    /* Changes still to replay: old file gone, new file arrived, data written, attributes
-     * changed. */
+    /* Parts of this change not yet replayed for local watchers: old file gone, new file arrived,
+     * data written, attributes changed. */
     bool left, arrived, written, changed;
     /* key to which the entry's previous file was renamed; owned; NULL: none, or unknown */
     struct slice new_key;
-    struct toystore_op location_version; /* version of the location record that gave `new_key` */
+    /* version of the renamed directory's location record from which `new_key` was read */
+    struct toystore_op location_version;
     bool had_other_name; /* true if the file that is now at this key had another name before */
     bool linked; /* true if the file that is now at this key still has another name (a hard link) */
     /* True if no notification caused the event: it re-reads the name of a watched file to find
@@ -89,8 +91,9 @@ struct reported_name {
 
 /* A followed directory: we subscribe to its changes, because it or an entry in it is watched. */
 struct followed {
-    uint32_t events;  /* inotify event mask of the directory; 0: only an entry in it is watched */
-    bool was_watched; /* `events` was not 0 before the last change_feed_set_watches() */
+    uint32_t events; /* inotify event mask of the directory; 0: only an entry in it is watched */
+    /* true if the directory itself was watched before the last change_feed_set_watches() */
+    bool was_watched;
     /* the directory must be listed for changes since this wall time; 0: already listed */
     int64_t since_ns;
     bool present; /* true if the last change_feed_set_watches() still needed this directory */
@@ -109,19 +112,24 @@ struct change_feed {
     struct map files;      /* FILEID -> struct watched_file */
     struct list unchecked; /* watched files that are yet to be re-read for missed changes */
     uint64_t renew_timer, rename_timer;
-    uint64_t renewed_ns;        /* when all subscriptions were last renewed; 0: renewal is due */
-    int64_t notified_until_ns;  /* wall clock: all earlier changes have been notified */
-    uint64_t unpaired_ns;       /* when a wait for a rename's other half last timed out */
-    struct toystore_op session; /* this mount's session; the kernel reports its changes itself */
-    bool full;                  /* true if the event queue is full, and that has been logged */
+    uint64_t renewed_ns; /* when all subscriptions were last renewed; 0: renewal is due */
+    /* wall time before which the replicas have notified the feed of all changes */
+    int64_t notified_until_ns;
+    uint64_t unpaired_ns; /* when a wait for the event of a rename's other name last timed out */
+    /* this mount's session, whose changes the kernel reports to watchers without the feed */
+    struct toystore_op session;
+    bool full; /* true if the event queue is full, and that has been logged */
 
-    /* Handover state (handover_catch_up.h). Both maps lead from a directory's key prefix to its
-     * listing. */
-    int64_t paused_ns; /* wall time at which a handover paused the feed; 0: it is not paused */
-    /* listings of the watched directories, to pass to the next process in a handover */
+    /* ---- handover state ---- */
+
+    /* wall time at which the feed was paused for a handover to a new process (handover_catch_up.h);
+     * 0: it is not paused */
+    int64_t paused_ns;
+    /* key prefix -> listing of a watched directory, to pass to the mount's next process */
     struct map baselines;
     int gap_error; /* negative errno from listing the watched directories for a handover, or 0 */
-    /* directory listings from the process before a handover, until they are compared */
+    /* key prefix -> listing from the mount's previous process, until it is compared with a new
+     * listing to find missed changes */
     struct map gap;
 };
 
@@ -133,27 +141,28 @@ struct watched_file {
      * its caches. */
     struct inode *inode;
     bool present; /* true if the last change_feed_set_watches() still needed this file */
-    /* inode->named_ns when the directories of the file's names were last subscribed to */
+    /* value of inode->named_ns at the last subscription to the directories of the file's names;
+     * differs if the file has got a name since */
     uint64_t named_ns;
-    /* The rest is used for files only. */
+    /* This and the following members are unused for directories. */
     struct list link; /* in feed->unchecked */
     /* key of the file's name as last reported to the watcher; owned; NULL: no name */
     struct slice key;
-    uint64_t moved_ns;           /* when `key` was set */
+    uint64_t moved_ns;           /* when the file's current name (`key`) was recorded */
     struct entry_state reported; /* the file's state as last reported to the watching program */
     uint64_t reported_ns;
     unsigned hops; /* consecutive renames that were followed without finding the file */
 };
 
 /* ---- subscribe.c ---- */
-/* Returns the subscription state of the directory that contains `key`; NULL if that directory is
- * not followed. */
+/* Returns the subscription state of the directory that contains `key`; NULL if the feed does not
+ * subscribe to that directory. */
 const struct followed *followed_of(const struct change_feed *feed, struct slice key);
 /* Returns the combined event mask of the watches on `key`'s directory and on the file itself. */
 uint32_t events_wanted(const struct change_feed *feed, struct slice key,
                        const struct toystore_op *file);
 /* Subscribes to the changes of the directory that contains `key`, the new name of a watched file,
- * unless that directory is already followed. */
+ * unless the feed already does. */
 void follow_name(struct change_feed *feed, struct slice key);
 void subscribe_free(struct change_feed *feed);
 
@@ -168,7 +177,7 @@ void watched_sweep(struct change_feed *feed);
  * watched_check(). */
 void watched_move(struct change_feed *feed, struct watched_file *watched, struct slice key);
 /* Starts a check for unreported changes (event_check()) of each queued watched file whose directory
- * is now followed. Other files stay queued. */
+ * the feed now subscribes to. Other files stay queued. */
 void watched_check(struct change_feed *feed);
 
 /* ---- classify_change.c ---- */
@@ -188,8 +197,9 @@ void events_resume(struct change_feed *feed);
 void classify_free(struct change_feed *feed);
 
 /* ---- handover_catch_up.c ---- */
-/* Queues the changes that a newly followed directory has had during a handover. Returns false if
- * the directory must still be listed for recent changes. */
+/* Queues the changes that a newly subscribed directory has had while the mount passed from the
+ * previous process to this one. Returns false if the directory must still be listed for recent
+ * changes. */
 bool gap_catch_up(struct change_feed *feed, struct slice directory);
 void baselines_free(struct map *baselines);
 

@@ -22,7 +22,8 @@ struct leaf_edits {
 };
 
 void leaf_edits_free(struct leaf_edits *edits);
-/* These count extents as used bytes of their chunks: those in map->top, or in a leaf's `rows`. */
+/* Adds the map's recent extents (map->top) to the used bytes of their chunks. The next function
+ * does so for the extents in a leaf page's `rows`. */
 void leaf_edits_count_top(struct leaf_edits *edits);
 void leaf_edits_count(struct leaf_edits *edits, struct slice rows);
 struct tree_edits leaf_edits_of_extents(struct leaf_edits *edits);

@@ -29,16 +29,18 @@ struct page_writer {
     struct fs *fs;
     struct page_cache *cache;
     struct outbox *outbox;
-    /* False while older members read the file: the root of the extent tree then lists all leaves,
-     * and the usage tree is not stored. */
+    /* True to write full B-trees. False while members of older releases must read the file: the
+     * root of the extent tree then lists all leaves, and the usage tree is not stored. */
     bool is_indexed;
-    size_t durable_max;          /* new pages are stored durably until `created` has this many */
+    /* limit on the new pages (`created`) that are put durably; later ones are not */
+    size_t durable_max;
     struct segments *created;    /* output: the new pages, whose uploads have begun */
     struct piece_list *replaced; /* output: the pages that the B-tree no longer refers to */
     struct page_hold *fresh; /* pins the new pages in memory, because they cannot be fetched yet */
 };
 
-/* Shortens range->until to fit one page_edit_apply(), and adds the needed pages to `hold`. */
+/* Shortens `range` to the keys that one page_edit_apply() can edit with a bounded number of pages,
+ * and adds those pages to `hold`, to be fetched and pinned. */
 void page_edit_plan(const struct page_tree *tree, struct page_cache *cache,
                     const struct tree_edits *edits, struct key_range *range,
                     struct page_hold *hold);

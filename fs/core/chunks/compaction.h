@@ -21,17 +21,18 @@ struct compaction_input {
     struct toystore_op file;
     /* extent map of the file's next version, all stored; must stay valid until `done` */
     struct extent_map *target;
-    /* pages and chunks that the merges into `target` added and dropped; valid until `done` */
+    /* extent pages and chunks that were added to and dropped from the version `target`; valid until
+     * `done` */
     struct map_changes *changes;
     uint64_t written_bytes; /* bytes in the chunks that are new in this version */
     uint64_t removed_bytes; /* bytes by which the file's data has shrunk in this version */
     size_t writes;          /* number of writes since the previous version */
 };
 
-/* Compacts a file version: replaces input->target with a map that uses the copies, and adds to
- * input->changes. Creates `*compaction` if it is NULL and needed. Returns false if there is nothing
- * to do. Otherwise calls `done`, possibly before returning; its argument is 0 if the target has
- * changed. */
+/* Compacts a file version: replaces input->target with a map that uses new, densely packed chunks,
+ * and records added and dropped chunks and pages in input->changes. Creates `*compaction` if it is
+ * NULL and needed. Returns false if there is nothing to do. Otherwise calls `done`, possibly before
+ * returning; its argument is 0 if the target has changed. */
 bool compaction_run(struct compaction **compaction, struct fs *fs,
                     const struct compaction_input *input, waitq_fn *done, void *arg);
 /* Frees the compaction (may be NULL), as soon as its requests have ended. `error` is the result of

@@ -12,8 +12,9 @@
 struct compaction_plan {
     struct fs *fs;
     uint64_t budget, spent;
-    uint64_t searched;  /* number of extents examined so far in the search for sparse chunks */
-    bool is_space_done; /* true if a further search for sparse chunks would find nothing */
+    /* number of extents examined so far in the search for mostly unused chunks */
+    uint64_t searched;
+    bool is_space_done; /* true if a further search for mostly unused chunks would find nothing */
 };
 
 /* Returns how many bytes compaction may copy while the file is published; 0 if none is needed. */

@@ -10,7 +10,8 @@
 #include "fs/core/chunks/links.h"
 
 /* Stores a copy of a file record that was just deleted, if a mount has announced the file as open
- * with another content version. The put runs in the background, and counts as a link cleanup. */
+ * with another content version. The put runs in the background, and counts as a cleanup after an
+ * unlink. */
 void last_version_save(struct fs *fs, const struct links_version *deleted);
 
 /* Reads the saved copy of a deleted file's record. `done` gets NULL if there is none, or if it

@@ -24,7 +24,8 @@ size_t holes_find(const struct holes *holes, uint64_t offset);
  * map is empty. */
 struct extent_map {
     struct extents top;
-    /* extents of stored chunks, moved out of `top` to keep it short, but not yet in pages */
+    /* extents of stored chunks that are not in extent pages yet, moved out of the list of recent
+     * extents (`top`) to keep it short */
     struct extents older;
     struct holes holes;
     struct page_tree pages;
@@ -36,8 +37,10 @@ struct extent_map {
     struct segments resident; /* leaf pages that extent_map_keep_pages() has pinned in memory */
     /* true unless the extent pages and their chunks are known to be durable */
     bool has_unsynced_pages;
-    size_t unsettled; /* number of extents left in `top` by the last move of extents to `older` */
-    /* file offset at which the next compaction searches for sparse chunks */
+    /* number of recent extents that stayed in `top` when those of stored chunks last moved to
+     * `older` */
+    size_t unsettled;
+    /* file offset from which the next compaction searches for chunks that are mostly unused */
     uint64_t compaction_offset;
     /* Bytes of data in the file, excluding holes. After a change whose pages were not in memory it
      * is an estimate, until extent_map_recount() or a merge. */
@@ -61,9 +64,10 @@ void extent_map_write(struct extent_map *map, uint64_t offset, uint32_t size,
 void extent_map_punch(struct extent_map *map, uint64_t offset, uint64_t size);
 /* Removes all extents from offset `size` on. */
 void extent_map_truncate(struct extent_map *map, uint64_t size);
-/* Moves map->older back into map->top, which then has all extents that are not in pages. */
+/* Collects all extents that are not in extent pages in one list: moves map->older into map->top. */
 void extent_map_gather_top(struct extent_map *map);
-/* Sets map->bytes to the exact value, or returns false if that needs pages that `hold` lacks. */
+/* Counts the file's data bytes exactly into map->bytes. Returns false if that needs extent pages
+ * that are not in memory, and adds those to `hold`. */
 bool extent_map_recount(struct extent_map *map, struct page_hold *hold);
 
 /* ---- reading ---- */
@@ -96,25 +100,27 @@ void extent_map_copy_bytes(const struct extent_map *map, uint64_t offset, uint8_
 
 /* ---- chunks/extent_lists.c ---- */
 
-/* Lists one segment for each chunk that map->top refers to, sorted by chunk name. */
+/* Lists one segment for each chunk that the recent extents (map->top) refer to, sorted by chunk
+ * name. */
 void extent_map_top_chunks(const struct extent_map *map, struct segments *ret);
 /* Sorts `segments` by chunk name, and removes duplicates. */
 void segments_sort(struct segments *segments);
 /* Returns true if the sorted list `segments` contains the chunk `name`. */
 bool segments_have(const struct segments *segments, const struct toystore_op *name);
-/* Lists the segments in `top` that no fsync has covered, up to `limit`. */
+/* Lists the segments of the recent extents (map->top) that no fsync has covered, up to `limit`. */
 void extent_map_unsynced(const struct extent_map *map, size_t limit, struct segments *ret);
 /* Returns true if all pages, and the chunks that they refer to, are known to be durable. */
 bool extent_map_pages_are_durable(const struct extent_map *map);
-/* Returns true if all pages and chunks of the map, including those in `top`, are known to be
- * durable. */
+/* Returns true if all pages and chunks of the map, including those of the recent extents
+ * (map->top), are known to be durable. */
 bool extent_map_is_durable(const struct extent_map *map);
-/* These record that the map's pages and their chunks, or all its data, are durable. They send no
- * request. */
+/* Marks the map's extent pages and their chunks as durable; the next function marks all of its
+ * data. Neither sends a request. */
 void extent_map_pages_synced(struct extent_map *map);
 void extent_map_synced(struct extent_map *map);
-/* Pins the cached leaf pages of a map with a flat page list, for as long as the map refers to them.
- * The state of a handover to an older release must contain them (chunks/extent_map_handover.h). */
+/* If the map lists its extent pages directly, not in a B-tree, pins the cached ones for as long as
+ * the map refers to them. An older release that takes over the mount needs them in the saved state
+ * (chunks/extent_map_handover.h). */
 void extent_map_keep_pages(struct extent_map *map);
 
 #endif

@@ -13,7 +13,8 @@
 struct segment_table {
     struct fs *fs;
     struct segments all;
-    struct map numbers; /* while writing: a segment's address -> its position in `all`, from 1 */
+    /* while the state is saved: a segment's address -> its index in this table, from 1 */
+    struct map numbers;
 };
 
 void segment_table_free(struct segment_table *table);

@@ -8,7 +8,7 @@
 
 /* The pages and chunks that map_merge() added and dropped for one file version. Starts zeroed. */
 struct map_changes {
-    /* extent pages that were uploaded, including some that a later round has replaced */
+    /* extent pages that were uploaded, including some that the merge has replaced again */
     struct segments pages;
     struct segments chunks;   /* chunks whose extents were merged into pages; may have duplicates */
     struct piece_list unused; /* pages and chunks that the file's B-trees no longer refer to */
@@ -23,7 +23,8 @@ struct map_merge_input {
     /* the extent map to update; all its chunks must be stored, and map->older empty */
     struct extent_map *map;
     struct outbox *outbox;
-    size_t durable_pages; /* new pages are stored durably until changes->pages has this many */
+    /* limit on the new pages (changes->pages) that are put durably; later ones are not */
+    size_t durable_pages;
     struct map_changes *changes;
 };
 
@@ -36,7 +37,8 @@ bool map_needs_merge(const struct fs *fs, const struct extent_map *map);
  * before returning. After an error the map can only be freed. Errors: those of page_hold_fetch()
  * and of uploads; -EFBIG if the pages do not fit in a record that older members can read. */
 void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
-/* Counts the used bytes of each chunk, in memory, for a map with flat pages and no usage tree. */
+/* Counts the used bytes of each chunk, in memory, for a map whose file record lists its extent
+ * pages directly, and stores no tree of chunk usage. */
 void map_count_usage(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
 
 #endif

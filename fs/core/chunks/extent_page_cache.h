@@ -43,19 +43,20 @@ bool page_cache_rows(struct page_cache *cache, const struct file_page *page, str
 /* Caches `value` as the contents of `page`, without verifying it, and pins the page in `hold`. */
 void page_cache_add(struct page_cache *cache, const struct file_page *page, struct blob *value,
                     struct page_hold *hold);
-/* Returns the shared segment of the extent's chunk. It is valid until any page_hold_free(), or
- * until the event loop runs. */
+/* Returns the cached in-memory object (segment) of the extent's chunk, which all its extents share.
+ * It is valid until any page_hold_free(), or until the event loop runs. */
 struct segment *page_cache_chunk(struct page_cache *cache, const struct file_extent *extent);
 
 /* Caches read-ahead `bytes` from offset `start` of a chunk, in place of its previous range. */
 void page_cache_set_part(struct page_cache *cache, const struct segment *chunk, uint32_t start,
                          struct slice bytes);
-/* Returns the chunk's cached read-ahead range, or an empty slice. Borrowed as in
- * page_cache_chunk(). */
+/* Returns the chunk's cached read-ahead range, or an empty slice. It is valid until any
+ * page_hold_free(), or until the event loop runs. */
 struct slice page_cache_part(struct page_cache *cache, const struct segment *chunk,
                              uint32_t *ret_start);
 
-/* These set and test the flag that a page, and everything below it, is durable. */
+/* Records that an extent page, and all pages and chunks below it, are durable. The next function
+ * tests that. */
 void page_cache_note_durable(struct page_cache *cache, const struct file_page *page);
 bool page_cache_is_durable(const struct page_cache *cache, const struct file_page *page);
 
@@ -68,7 +69,7 @@ static inline bool page_hold_lacks(const struct page_hold *hold)
 void page_hold_fetch(struct page_hold *hold, waitq_fn *done, void *arg);
 /* Starts fetching the pages that `hold` lists as missing, without waiting, and frees `hold`. */
 void page_hold_prefetch(struct page_hold *hold);
-/* Unpins the hold's pages, and empties the hold so that it can be used again. */
+/* Unpins the extent pages that `hold` keeps in memory, and empties `hold` for reuse. */
 void page_hold_free(struct page_hold *hold);
 
 #endif

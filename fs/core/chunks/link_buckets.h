@@ -31,8 +31,8 @@ struct last_bucket {
 
 /* ---- shared by chunks/links.c, chunks/burial.c and chunks/link_buckets.c ---- */
 
-/* Returns true if the name `key` belongs in a link bucket instead of the file record. With `comes`,
- * the name may be new, and may need a new bucket. */
+/* Returns true if the name `key` belongs in a link bucket (an overflow list of hard links) instead
+ * of the file record. Set `comes` if the name may be new, and so may need a new bucket. */
 bool link_buckets_own_name(const struct fs *fs, const struct links_version *record,
                            struct slice key, bool comes);
 /* Performs links_add(), links_confirm() or links_mark_in_doubt() for a name in a bucket, given the
@@ -58,8 +58,8 @@ bool link_buckets_match(struct slice row, const struct toystore_op *file, struct
  * passes the answer to `done`. If the bucket cannot be read, the name counts as listed. */
 void link_buckets_check_name(struct fs *fs, const struct seen *file, struct slice key,
                              void (*done)(void *arg, bool listed), void *arg);
-/* Starts a recount of one bucket whose count may be wrong, if the file has been unchanged for
- * LINKS_QUIET_MS. */
+/* Starts a recount of the hard links in one link bucket whose count in the file record may be
+ * wrong, if the file has been unchanged for LINKS_QUIET_MS. */
 void link_buckets_recount(struct fs *fs, const struct seen *file);
 
 #endif

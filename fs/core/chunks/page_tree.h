@@ -25,7 +25,7 @@ void page_tree_free(struct page_tree *tree);
 void page_tree_copy(struct page_tree *to, const struct page_tree *from);
 /* Replaces the B-tree's root by a copy of `rows`, its encoded entries, which must be valid. */
 void page_tree_set(struct page_tree *tree, enum file_tree kind, unsigned height, struct slice rows);
-/* These return the number of child pages of the B-tree's root, and the child at `index`. */
+/* Returns the number of child pages of the B-tree's root. The next function returns one of them. */
 size_t page_tree_page_count(const struct page_tree *tree);
 struct file_page page_tree_page(const struct page_tree *tree, size_t index);
 
@@ -48,7 +48,8 @@ struct tree_reader {
  * is the range of the missing page. */
 enum find_result page_tree_extent(struct tree_reader reader, struct file_range range,
                                   struct file_extent *ret, struct file_range *ret_span);
-/* Returns true if all pages that overlap `range` are in memory. Adds missing ones to the hold. */
+/* Returns true if all pages that overlap `range` are in memory. Adds missing ones to reader.hold,
+ * to be fetched. */
 bool page_tree_cover(struct tree_reader reader, struct file_range range);
 /* Sets *ret_end so that the file has no hole from `offset` to there; more data may follow. Needs
  * only pages with holes. Returns FIND_NOTHING if `offset` is in a hole. */

@@ -37,16 +37,19 @@ enum {
 struct backlog {
     /* garbage (struct remains), ordered by the time at which it is examined next */
     struct heap waiting;
-    struct list to_ask;   /* due garbage that waits for a check of the cluster's open files */
-    struct list to_store; /* due garbage that must be stored in a garbage list, for the collector */
-    struct list to_sync;  /* due garbage whose replacing file version needs a SYNC */
-    struct list ready;    /* due garbage whose next step is a read of the file record or a delete */
+    struct list to_ask; /* due garbage that waits for a check of the cluster's open files */
+    /* due garbage to record in the store, so that the garbage collector deletes it later */
+    struct list to_store;
+    struct list to_sync; /* due garbage whose replacing file version needs a SYNC */
+    struct list ready;   /* due garbage whose next step is a read of the file record or a delete */
     /* garbage that no file record has referred to, and that reclaim_unnamed_wait() waits for */
     struct list unnamed;
-    struct map files; /* file record key -> struct list of its remains, oldest first */
-    size_t overdue;   /* number of `struct remains` that are due for deletion and not deleted yet */
-    unsigned syncs;   /* SYNCs and puts of garbage lists in flight */
-    uint64_t gathered_ns; /* cutoff time of the current batch: garbage that falls due later waits */
+    /* file record key -> list of that file's garbage (struct remains), oldest first */
+    struct map files;
+    size_t overdue; /* number of `struct remains` that are due for deletion and not deleted yet */
+    unsigned syncs; /* SYNCs and puts of garbage lists in flight */
+    /* garbage that fell due up to this time is in the current SYNC batch; later garbage waits */
+    uint64_t gathered_ns;
     struct reclaim_throttle throttle;
     struct census_wait census;
 };
@@ -65,37 +68,45 @@ struct remains {
     struct fs *fs;
     struct backlog *backlog;
     struct heap_node waiting;
-    /* link in one of the backlog's queues; never linked while in the heap `waiting` */
+    /* link in the backlog's queue for this garbage's next step; not linked while it waits in the
+     * heap `waiting` */
     struct list queued;
     /* link in the file's list in backlog->files; not linked if `unnamed` is set */
     struct list of_file;
-    struct list unnamed_link; /* link in backlog->unnamed */
+    /* link in backlog->unnamed, the garbage that no file record has ever used */
+    struct list unnamed_link;
     struct toystore_op file;
     uint64_t begun_ns; /* when the oldest file version in this garbage was replaced */
     uint64_t since_ns; /* when the newest file version in this garbage was replaced */
-    /* start of the grace period before deletion; `since_ns`, except after reclaim_adopt() */
+    /* start of the grace period before this garbage is deleted; equals `since_ns`, except after
+     * reclaim_adopt() */
     uint64_t made_ns;
     uint64_t due_ns;
     /* whether an open file of any member still needs this garbage */
     enum { READERS_UNKNOWN, READERS_NONE, READERS_SOME } readers;
     struct replaced_versions versions;
-    uint64_t bytes;     /* bytes of file data in this garbage */
-    struct blob *key;   /* a name that the file has or had; may be NULL */
-    uint64_t unused_us; /* timestamp of the file record version that was last read; 0: unknown */
-    waitq_fn *done;     /* completion callback of reclaim_collect(); NULL: none */
+    uint64_t bytes; /* bytes of file data in this garbage */
+    /* key of a current or former name of the file, stored in garbage lists; may be NULL */
+    struct blob *key;
+    /* timestamp of the file record as last read; the deletes are ordered after it; 0: unknown */
+    uint64_t unused_us;
+    waitq_fn *done; /* completion callback of reclaim_collect(); NULL: none */
     void *done_arg;
     /* extent map of the replacing file version, which may not be durable yet */
     struct extent_map needed;
     struct list garbage;
-    /* replacing version of the file record, to be made durable; none: whichever version a quorum
-     * returns */
+    /* version of the file record that must be durable before this garbage is deleted; none:
+     * whichever version a quorum returns */
     struct toystore_op durable_record;
-    /* newest replacing version of the file record that this mount has put */
+    /* newest version of the file record that this mount has put since this garbage became unused */
     struct toystore_op record;
-    bool own; /* true if the version `record` is known to refer to none of this garbage */
+    /* true if the file record version that this mount last put (`record`) is known to use none of
+     * this garbage */
+    bool own;
     /* chunks and pages of the replacing version that the current SYNC covers */
     struct segments asked;
-    /* value of `record` when the current read of the file record began */
+    /* the version that this mount had last put (`record`) when the current read of the file record
+     * began */
     struct toystore_op asked_record;
     unsigned open; /* number of store requests in flight for this garbage */
     unsigned tries;
@@ -123,21 +134,24 @@ void remains_set_overdue(struct remains *remains, bool is_overdue);
 bool remains_are_over(const struct remains *remains);
 /* Queues the garbage for reclaim_run() at its due time. Call it after every change of `remains`. */
 void remains_schedule(struct remains *remains);
-/* Backs off exponentially after a failed request. At shutdown, gives up on all garbage instead. */
+/* Delays the deletion of this garbage after a failed request, with exponential backoff. At
+ * shutdown, gives up on all garbage instead. */
 void remains_fail(struct remains *remains);
 void remains_free_piece(struct piece *piece);
 void remains_add_piece(struct remains *remains, struct leftover_piece name);
 void remains_note_garbage(const struct remains *remains);
 void remains_forget_garbage(struct remains *remains);
-/* Frees `remains`, and leaves its undeleted chunks and pages to requests/cleanup_retry.c. */
+/* Frees `remains`. Its undeleted chunks and pages become pending cleanups, which
+ * requests/cleanup_retry.c retries. */
 void remains_free(struct remains *remains);
-/* Saves or restores a file's pending chunk deletions for a handover. None may be in flight. */
+/* Saves or restores a file's pending chunk deletions for a handover to a new process. None may be
+ * in flight. */
 void remains_state(struct state_io *io, struct remains *remains);
 
 /* ---- reclaim_open_file_check.c ---- */
 
-/* Returns true if garbage is deleted only after a check of the cluster's open files (the
- * census). */
+/* Returns true if garbage is deleted only after a check that no member still needs it for an open
+ * file. */
 bool reclaim_heeds_readers(const struct fs *fs);
 /* Starts a check of whether open files need the garbage in backlog->to_ask, unless one is in
  * progress. Its completion calls reclaim_run(). */

@@ -13,7 +13,9 @@ struct reclaim_throttle {
     struct fs *fs;
     /* total chunks and pages that were queued for deletion, and that have left the queue */
     uint64_t added, removed;
-    uint64_t charged; /* value of `added` when the last call passed the throttle or began to wait */
+    /* total of queued chunks and pages (`added`) when the last call passed the throttle or began to
+     * wait */
+    uint64_t charged;
     struct list calls; /* the delayed calls, oldest first */
     uint64_t timer;
 };
@@ -21,7 +23,8 @@ struct reclaim_throttle {
 void reclaim_throttle_init(struct reclaim_throttle *throttle, struct fs *fs);
 /* Delays a call that creates garbage, for up to 1 s. Calls `resume` once, from the event loop. */
 void reclaim_throttle_wait(struct reclaim_throttle *throttle, void (*resume)(void *arg), void *arg);
-/* Records that a call freed chunks unthrottled, so that they do not lengthen the next delay. */
+/* Records that a call has queued chunks for deletion without being throttled, so that those chunks
+ * do not lengthen the next call's delay. */
 void reclaim_throttle_pass(struct reclaim_throttle *throttle);
 /* Resumes the delayed calls for which enough garbage has been deleted, or all calls if `all`. */
 void reclaim_throttle_release(struct reclaim_throttle *throttle, bool all);

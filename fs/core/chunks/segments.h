@@ -33,28 +33,32 @@ struct chunks {
     uint64_t sync_again_ns;
     /* renames in progress that delay syncs of their names (struct firm_hold) */
     struct list sync_holds;
-    struct waitq sync_waiters; /* syncs that wait for a rename in `sync_holds` to finish */
+    /* syncs of names that wait for a rename in progress (`sync_holds`) to finish */
+    struct waitq sync_waiters;
     /* chunks of replaced file versions to delete (struct remains), oldest first */
     struct list garbage;
-    struct list unnamed; /* stored segments that were released before a record used them */
+    /* uploaded chunks that were released before any file record referred to them */
+    struct list unnamed;
     /* callers of reclaim_unnamed_wait(), which wait for never-used chunks to be deleted */
     struct waitq unnamed_waiters;
     uint64_t compact_again_ns; /* no compaction starts before this time (compaction.c) */
     /* running cleanups after unlinks, which later unlinks may join; by file record key */
     struct map settling;
-    /* when an upload, sync or page job of a file last advanced; files may share a slot */
+    /* when an upload, a sync, or a read or rewrite of extent pages last advanced, by file; files
+     * may share a slot */
     uint64_t progress_ns[PROGRESS_SLOTS];
     struct last_bucket last_bucket;
     struct name_sync name_sync;
     /* delays unlinks while too many of their cleanups are unfinished (links_delay()) */
     struct reclaim_throttle cleanup_throttle;
-    /* hard links that a file record lists itself; NAMES_IN_RECORD, except in tests */
+    /* limit on the hard links that a file record lists itself; NAMES_IN_RECORD, except in tests */
     unsigned names_in_record;
     /* numbers of cleanups after unlinks, and of garbage deletion requests, in flight */
     unsigned link_cleanups, reclaiming;
     bool is_reclaim_held; /* true while reclaim_hold() has suspended the deletion of garbage */
     uint64_t timer;
-    /* callback of reclaim_finish(): all garbage deletions and link cleanups have ended */
+    /* callback of reclaim_finish(), for when all garbage deletions and cleanups after unlinks have
+     * ended */
     void (*finished)(void *arg);
     void *arg;
 };
@@ -66,9 +70,9 @@ struct transfer_queues *chunks_transfers(struct fs *fs);
 /* Returns how many bytes of uploads the file system may have in flight now. */
 size_t chunks_send_window(struct fs *fs);
 
-/* Records progress of a job whose work grows with the file: an upload, a sync, or the reading or
- * rewriting of its pages. Deadlines count from the last progress. Several files may share one
- * timestamp. */
+/* Records the time of progress in an operation whose duration grows with the file's size: an
+ * upload, a sync, or the reading or rewriting of its pages. Deadlines count from the last progress.
+ * Several files may share one timestamp. */
 void chunks_note_progress(struct fs *fs, const struct toystore_op *file);
 uint64_t chunks_progress_ns(const struct fs *fs, const struct toystore_op *file);
 
@@ -83,7 +87,8 @@ enum {
     CODED_SIZE_MIN = 128 << 10
 }; /* smaller shards cost more in heads and seeks than they save */
 
-/* Returns the format bits (rules/key.h) in the name of a new chunk of this size. */
+/* Returns the bits that encode layout and compression (rules/key.h) in the id of a new chunk of
+ * this class and size. */
 uint64_t chunk_class_format(struct chunk_class class, size_t size);
 
 /* The uploads of one file. They may outlive the open file. */
@@ -111,14 +116,14 @@ void outbox_sent(struct fs *fs, struct outbox *outbox, size_t bytes);
 
 /* Builds the store key of a segment, which must have a chunk id. */
 void segment_key(const struct segment *segment, struct file_key *ret);
-/* Uploads the segment as a chunk of `file`, under a new id. If its shards cannot be stored, it is
- * stored as copies under yet another id. */
+/* Uploads the segment as a chunk of `file`, under a new id. If its erasure-coded shards cannot be
+ * stored, it is stored as full replicas under yet another id. */
 void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                   struct segment *segment);
 /* Uploads a stored or failed segment again. Its data must be in memory. */
 void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                         struct segment *segment);
-/* Makes a chunk of `file` that shares the body of the stored chunk `source`. Calls `done` with a
+/* Makes a chunk of `file` that shares the stored data of the chunk `source`. Calls `done` with a
  * reference to it, or with NULL if the bytes must be copied instead. Like an uploaded chunk, it is
  * deleted if it is released before a file record names it. */
 void segment_link(struct fs *fs, const struct toystore_op *file, struct segment *source,

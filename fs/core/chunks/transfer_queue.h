@@ -29,14 +29,16 @@ struct transfer_queue {
     size_t flying_bytes; /* total size of the transfers in flight */
     struct list flying;  /* the transfers in flight, oldest first */
     struct list waiting[TRANSFER_CLASSES];
-    /* bytes started from the short queue minus those from the long one, while both had waiters */
+    /* for fairness: bytes of small transfers started minus those of large ones, while both kinds
+     * were waiting */
     int64_t short_lead_bytes;
     bool is_advancing;
 
     uint64_t delivered_bytes; /* total size of all transfers that have succeeded */
     struct chunk_latency latency;
-    uint64_t last_took_ns; /* duration of the last transfer that exceeded the target time, or 0 */
-    uint64_t moved_ns;     /* when a transfer last started or ended */
+    /* duration of the last slow transfer, which took longer than the 1 to 4 s target; or 0 */
+    uint64_t last_took_ns;
+    uint64_t moved_ns; /* when a transfer last started or ended */
     /* timer that starts another transfer if those in flight hang; 0: none. It belongs to the file
      * system of the oldest one. */
     uint64_t probe_timer;
@@ -50,13 +52,14 @@ struct transfer_queues {
 struct chunk_transfer {
     struct fs *fs;
     size_t size;
-    /* Must send the request, or call chunk_transfer_end(). `deadline_ms` is 0 for the usual
-     * deadline. */
+    /* Called when the transfer may start. Must send the request, or call chunk_transfer_end().
+     * `deadline_ms` is 0 for the usual deadline. */
     void (*start)(struct chunk_transfer *transfer, unsigned deadline_ms);
 
     /* the queue that counts this transfer; NULL if the transfer is too small to count */
     struct transfer_queue *queue;
-    /* in the queue's waiting or in-flight list; not linked once the transfer is overtaken */
+    /* link in the queue's waiting or in-flight list; not linked once a much later transfer has
+     * completed first */
     struct list link;
     uint64_t since_ns;  /* when the transfer was queued; once it has started, when it was sent */
     size_t ahead_bytes; /* bytes in flight when this transfer started, including its own */

@@ -23,8 +23,8 @@ struct name_sync {
     uint64_t next_ns; /* earliest time at which a batch that is not full is sent */
 };
 
-/* Makes version names[i].shown of each directory entry durable, without batching. Calls `done` with
- * 0 or a negative errno, never before returning. */
+/* Makes each directory entry in `names` durable, in the version that was read (names[i].shown),
+ * without batching. Calls `done` with 0 or a negative errno, never before returning. */
 void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, waitq_fn *done,
                    void *arg);
 /* Makes the removal of one name durable, in a SYNC shared with other removals. Calls `done` like

@@ -37,7 +37,8 @@ void confine_ascend(struct confinement *confinement, struct slice prefix, confin
 
 /* ---- confine/subdirectory_search.c ---- */
 
-/* Lists the directories near the export's root, for confine_ascend(). `done` gets 0 or -EIO. */
+/* Lists the directories below the export's root, breadth first and up to a limit, so that
+ * confine_ascend() can find those whose names no record gives. `done` gets 0 or -EIO. */
 void confine_discover(struct confinement *confinement, confine_done_fn *done, void *arg);
 
 #endif

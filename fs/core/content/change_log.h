@@ -60,8 +60,8 @@ struct change {
     int64_t time_ns; /* wall time at which the change was made */
     /* true if the caller waits for the change's publication; if that fails, it is undone */
     bool awaited;
-    /* If a failed publication has left this change in a file record: the version of the inline file
-     * from which that record was made. */
+    /* Set if a publication failed after it had already stored this change in a new file record: the
+     * version of the inline file from which that record was made. */
     struct toystore_op recorded_from;
 };
 
@@ -74,8 +74,8 @@ struct changes {
  * in the same segment is merged into it, unless that is among the first `frozen` changes. */
 void changes_add(struct changes *changes, struct change change, size_t frozen);
 void changes_drop(struct changes *changes, size_t count); /* removes the first `count` changes */
-/* Removes the awaited changes among the first `count`, and sets *ret_bytes to the bytes that they
- * wrote. Returns false if there were none. */
+/* Of the first `count` changes, removes those whose callers wait for their publication (`awaited`),
+ * and sets *ret_bytes to the bytes that they wrote. Returns false if there were none. */
 bool changes_take_back(struct changes *changes, size_t count, size_t *ret_bytes);
 void changes_free(struct changes *changes);
 void change_free(struct change *change);
@@ -90,24 +90,27 @@ bool changes_only_append(const struct changes *changes, size_t count, uint64_t s
 
 /* Returns true for a change of mode, owner, access ACL or times. */
 bool change_is_of_attributes(const struct change *change);
-/* Returns the number of CHANGE_SETs at the front of the log for which no caller waits. */
+/* Returns the number of attribute changes (CHANGE_SET) at the front of the log for which no caller
+ * waits. */
 size_t changes_leading_sets(const struct changes *changes);
-/* Moves the changes of attributes to the front of the log, and returns their number. Each leaves
- * its mtime and ctime in its old place, where they override those of earlier writes. */
+/* Moves the changes of attributes to the front of the log, and returns their number. In its old
+ * position, each leaves a change that sets only its mtime and ctime, so that these still override
+ * the times of earlier writes. */
 size_t changes_hoist_attributes(struct changes *changes);
 /* Inserts a change before all others, and takes over its references. */
 void changes_prepend(struct changes *changes, struct change change);
 /* Returns true if the change may take a permission away from some user of `image`. */
 bool change_restricts(const struct change *change, const struct image *image);
 
-/* Clears the read and set-id bits of `image` that would expose the contents of `old`, and returns
- * those bits. `image` still has the contents of `old`, but attributes that are meant for new
- * contents. */
+/* `image` has the data of the file version `old`, but a mode, owner and ACL that are meant for new
+ * data. Clears its read and set-id bits that would give more access to the old data, and returns
+ * those bits. */
 uint32_t image_withhold(struct image *image, const struct image *old);
 
 void image_apply(struct image *image, const struct change *change);
 void image_replay(struct image *image, const struct changes *changes, size_t from, size_t to);
-void image_copy(struct image *to, const struct image *from); /* frees the old contents of `to` */
+/* Copies the file state `from` to `to`, whose old contents it frees. */
+void image_copy(struct image *to, const struct image *from);
 void image_free(struct image *image);
 
 #endif

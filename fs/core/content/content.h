@@ -25,11 +25,12 @@ struct published {
     struct toystore_op name_op, record_op;
     /* version of the inline file from which the file record was made */
     struct toystore_op made_from;
-    /* the directory entry's `extra` metadata, and the op ids of its identical siblings */
+    /* the entry's rename metadata (seen.extra), and the op ids of its identical siblings */
     struct blob *extra, *equal;
     struct blob **names; /* keys of the hard links that the file record lists */
     size_t name_count;
-    size_t sure_count; /* number of leading `names` that are known to refer to the file */
+    /* number of hard links at the front of `names` that are confirmed to refer to the file */
+    size_t sure_count;
     struct image image;
 };
 
@@ -76,7 +77,8 @@ struct content {
     /* The file's identity. */
     /* key of the directory entry under which the file is published; owned; empty: none */
     struct slice key;
-    struct toystore_op file; /* FILEID; differs from base.file if another file shares that id */
+    /* the file's FILEID; differs from the stored one (base.file) if another file shares that id */
+    struct toystore_op file;
     /* whether the file still has a name; changed only by content_name_event() */
     enum name_state name;
     bool removed; /* true if this mount has removed one of the file's names */
@@ -86,7 +88,7 @@ struct content {
     enum content_origin origin;
     int64_t made_ns; /* wall time at which this mount created the file */
 
-    /* The published version. */
+    /* true once a stored version of the file is in `base`, or the file was created here */
     bool loaded;
     /* callers that wait for a version to load; empty exactly if none is loading */
     struct waitq load_waiters;
@@ -99,26 +101,30 @@ struct content {
     struct announcement announcement;
     bool has_logged_freed; /* true once it was logged that this open file's data has been freed */
 
-    /* Local changes. */
+    /* ---- local changes ---- */
+
     struct image view; /* the file as local programs see it: `base` with `log` applied */
     struct changes log;
-    size_t frozen; /* number of leading log entries that are being published */
+    size_t frozen; /* number of changes at the front of the change log that are being published */
     /* numbers of changes ever logged, and of those that no longer await publication */
     uint64_t logged, published;
-    /* a close has returned without publishing the changes up to this sequence number */
+    /* change log sequence number up to which a close has returned without publishing */
     uint64_t closed;
-    /* sequence number of the last change that content_defer_initial_attributes() deferred */
+    /* change log sequence number of the last deferred attribute change of a new, empty file */
     uint64_t initial;
     /* the most recently lost changes have the sequence numbers (lost_from, lost] */
     uint64_t lost_from, lost;
-    /* no program would get an error if the changes up to this sequence number were lost */
+    /* change log sequence number up to which no program would get an error if changes were lost */
     uint64_t unwatched;
     struct changers changers;
-    uint64_t had_bytes;   /* the file's largest stored size before a local truncation */
-    bool replacing;       /* true if the log begins by truncating a non-empty file */
-    struct segment *tail; /* the in-memory segment that takes new writes */
-    uint64_t tail_end;    /* file offset at which the last write into `tail` ends */
-    unsigned tail_pieces; /* number of writes in `tail` that do not continue the previous write */
+    uint64_t had_bytes; /* the file's largest stored size before a local truncation */
+    /* true if the unpublished changes begin by truncating a non-empty file, to rewrite it */
+    bool replacing;
+    /* the memory buffer (segment) to which the data of new writes is appended */
+    struct segment *tail;
+    /* file offset at which the last write into the current write buffer (`tail`) ends */
+    uint64_t tail_end;
+    unsigned tail_pieces; /* number of non-sequential writes in the current write buffer (`tail`) */
     enum packing packing;
     /* bytes in full segments that wait to be repacked in file order (content/pack_small_writes.h)
      */
@@ -129,7 +135,7 @@ struct content {
     /* the commit of logged changes to the store that is in progress; NULL: none */
     struct publication *publication;
     struct waitq waiters; /* callers waiting for a publication */
-    /* the struct publish_request of each waiter that has passed publish_options */
+    /* options (struct publish_request) of the callers that wait in content_publish_with() */
     struct list requests;
     uint64_t timer, timer_ns;
     /* timer that publishes changed attributes (content_publish_attributes_later()) */
@@ -138,7 +144,7 @@ struct content {
     bool held;      /* true if no timer publishes the file, but only a flush */
     /* publications may replace only this version of the file; none: any version */
     struct toystore_op only_over;
-    /* publications may replace only a version with the extended attribute of this name */
+    /* name of an extended attribute that the replaced file version must have; NULL: none */
     const char *only_marked;
     /* version of a file record put for an inline file whose directory entry was not updated */
     struct toystore_op orphan;
@@ -150,20 +156,21 @@ struct content {
     bool never_sloppy;
     /* true if another mount may have taken the file's lock, so the log must not be published */
     bool lock_lost;
-    /* true while a lock is released: the log must be published now, or is discarded */
+    /* true while a file lock is being released: unpublished changes are stored now, or discarded */
     bool unlocking;
     /* the session that holds the file's locks; puts fail once it has ended */
     struct toystore_op locked_by;
 
-    /* Open handles. */
+    /* ---- open handles ---- */
+
     unsigned writers; /* number of open handles that may change the file */
     /* number of open handles that have begun to read the file, and not reached its end */
     unsigned readers;
     uint64_t read_ns; /* time of the last read through any handle */
 };
 
-/* Creates the content of an existing file, not yet loaded. Takes over a hold on the inode, until
- * CONTENT_CLOSED. */
+/* Creates the content of an existing file, not yet loaded. Takes over the caller's reference to the
+ * inode, until the content is freed (CONTENT_CLOSED). */
 struct content *content_new(struct fs *fs, struct inode *inode, struct rename_pin *pin,
                             struct slice key, const struct toystore_op *file);
 /* Creates the content of a new, unpublished file. Takes over `xattrs`. */
@@ -219,13 +226,14 @@ struct content_access {
     struct page_hold pages;
     unsigned renewals;
 };
-/* Loads the newest version, because a chunk or page of the version `record` is gone. Then calls
- * `done`, whose caller repeats its lookups. Errors: -EIO if `record` is the newest version; -ESTALE
- * if the file no longer exists, or has been replaced too often during this access. */
+/* Loads the file's newest version, because a chunk or extent page of the version `record` is gone.
+ * Then calls `done`, which should repeat its extent lookups. Errors: -EIO if `record` is the newest
+ * version; -ESTALE if the file no longer exists, or has been replaced too often during this
+ * access. */
 void content_renew(struct content *content, struct content_access *access,
                    struct toystore_op record, waitq_fn *done, void *arg);
-/* Fetches the extent pages that lookups in the open file have just missed. If one is gone, loads
- * the file's newest version (content_renew()). Calls `done` from the event loop. */
+/* Fetches the extent pages that offset lookups through `access` did not find in memory. If one is
+ * gone, loads the file's newest version (content_renew()). Calls `done` from the event loop. */
 void content_fetch_pages(struct content *content, struct content_access *access, waitq_fn *done,
                          void *arg);
 
@@ -240,9 +248,11 @@ static inline bool content_is_lost(const struct content *content)
 {
     return content->name == NAME_LOST;
 }
-/* Returns true if the file is unlinked or has no name yet, so that the view is its only copy. */
+/* Returns true if the file is unlinked or has no name yet, so that its current contents exist only
+ * in this mount. */
 bool content_nameless(const struct content *content);
-/* Returns true if the file has changes to publish, which include its creation or its promotion. */
+/* Returns true if the file has changes to publish, which include its creation, or its move from
+ * inline data to a file record. */
 bool content_dirty(const struct content *content);
 /* Returns the milliseconds that a publication must still wait for the pending deletion of the file
  * record, or 0 if none is pending. That deletion fails only if another mount is adding a link. */
@@ -281,7 +291,9 @@ void content_lose_privileges(struct content *content, unsigned set_id);
 void content_setattr(struct content *content, struct change change);
 /* Sets the ctime after a change of the file's names, which publishes no version by itself. */
 void content_set_ctime(struct content *content, int64_t ctime_ns);
-/* Marks a published file as synced (ORIGIN_STORED). Call it before its version is made durable. */
+/* Makes a file that this mount has created and published count as one from the store
+ * (ORIGIN_STORED), and no longer as new and never synced. Call it before its version is made
+ * durable. */
 void content_note_synced(struct content *content);
 /* Punches a hole. The file's times change even if the range is empty. */
 void content_punch(struct content *content, uint64_t offset, uint64_t size);
@@ -311,8 +323,8 @@ void content_note_unwatched(struct content *content);
 bool content_changed_by(const struct content *content, uint32_t thread);
 /* Discards all unpublished changes. */
 void content_drop_all(struct content *content);
-/* Discards all unpublished changes, and records `error` to be reported to the writers. A nameless
- * file keeps its view. */
+/* Discards all unpublished changes, and records `error` to be reported to the writers. A file
+ * without a name keeps its local contents. */
 void content_lose(struct content *content, int error);
 /* Discards the changes if the last upload has failed and will not be retried, and returns its
  * error. Returns 0 if nothing has failed, or if there will be a retry. */
@@ -321,25 +333,27 @@ int content_lose_failed(struct content *content);
 /* Changes the name under which the file is published to `key`. If that differs from the old name,
  * no version of its directory entry is known yet. */
 void content_rename(struct content *content, struct slice key);
-/* Records that the published version is stored at its new name as version `op`, with `extra`. */
+/* After a rename, records the version `op` and the rename metadata `extra` (as in struct seen) of
+ * the file's new directory entry. */
 void content_set_entry_version(struct content *content, const struct toystore_op *op,
                                struct blob *extra);
 /* Gives a nameless file its first name, `key`, under which the next publication creates it.
  * content_unname() reverts that if the put fails. */
 void content_name(struct content *content, struct slice key);
 void content_unname(struct content *content);
-/* Makes the next publication of a nameless file put a file record that lists `key`, but no entry.
- * The caller puts the reference, or calls reclaim_file(). A change must follow. */
+/* Makes the next publication of a nameless file put a file record that lists the name `key`, but no
+ * directory entry. The caller must then log a change, and either put the entry or delete the file
+ * with reclaim_file(). */
 void content_name_record(struct content *content, struct slice key);
-/* Advances the state of the file's name (enum name_state) by `event`. When the file becomes
- * unlinked, its log is dropped and its handles keep the view. */
+/* Updates whether the file still has a name (enum name_state) after `event`. When the file becomes
+ * unlinked, its change log is dropped, and its handles keep the local contents. */
 void content_name_event(struct content *content, enum name_event event);
 static inline void content_unlink(struct content *content)
 {
     content_name_event(content, NAME_ON_DELETED);
 }
-/* Updates the name state after an attempt to promote an inline file to a file record. After an
- * error, the file stays inline and is changed there. */
+/* Updates content->name (enum name_state) after an attempt to give an inline file a file record.
+ * After an error, the file stays inline and is changed there. */
 void content_note_promotion(struct content *content, int error);
 void published_free(struct published *published);
 void content_notify(struct content *content, enum content_event event);
@@ -348,9 +362,9 @@ void content_notify(struct content *content, enum content_event event);
 /* Publishes the logged changes as a new version of the file, which other mounts can read. Calls
  * `done` (may be NULL) when a quorum has it, possibly before returning. */
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg);
-/* Bounds the memory of the logs of all files. Call it before a write. It starts a publication if
- * the logs are long; if that must wait for the current one, it returns true and calls `go` later.
- */
+/* Bounds the memory of the change logs of all files; call it before a write. Starts a publication
+ * if the logs are long. If that must wait for the publication in progress, returns true and calls
+ * `go` later. */
 bool content_limit_log(struct content *content, waitq_fn *go, void *arg);
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
@@ -360,25 +374,27 @@ void content_wait_published(struct content *content, waitq_fn *done, void *arg);
 struct promotion_twin {
     uint64_t number;
     struct toystore_op over;
-    bool is_put; /* output: true if the publication has stored the twin number */
+    /* output: true if `number`, which marks clones of one S3 object version, was stored */
+    bool is_put;
 };
 struct publish_options {
     bool as_record; /* promote the file to a file record, which it then keeps */
     bool exclusive; /* create the file only if its name is free; else -EEXIST, and keep the data */
     bool majority;  /* fail rather than use a sloppy quorum */
     bool durable;   /* make the puts durable, which saves a separate sync */
-    /* Key of a second name (hard link) for the new file record to list as in doubt; borrowed. May
-     * be empty. */
+    /* Key of a hard link about to be created, which the new file record lists as unconfirmed;
+     * borrowed. May be empty. */
     struct slice further_name;
-    /* twin number (rules/hidden_bucket_dirs.h) to store with a promotion; borrowed; NULL: none */
+    /* number that marks clones of one S3 object version (rules/hidden_bucket_dirs.h), to store when
+     * an inline file gets a file record; borrowed; NULL: none */
     struct promotion_twin *twin;
 };
 /* Publishes the logged changes like content_publish(), with `options`. They apply to all puts of
  * the file until `done` is called. */
 void content_publish_with(struct content *content, struct publish_options options, waitq_fn *done,
                           void *arg);
-/* Stops all timed publications of this content. Unless `only_over` is none, a publication fails
- * with -ESTALE instead of replacing any other version. */
+/* Stops timers from publishing the file's changes, so that only a flush does. Unless `only_over` is
+ * none, a publication fails with -ESTALE instead of replacing any other version. */
 void content_hold(struct content *content, struct toystore_op only_over);
 /* Makes publications fail with -ESTALE instead of replaying the log on a version that lacks the
  * extended attribute `name`, which must outlive the content. */
@@ -387,25 +403,25 @@ void content_publish_later(struct content *content, unsigned ms);
 /* Schedules the file's publication after EMPTY_DELAY_MS, unless it is published earlier. For a
  * close that returns at once. */
 void content_defer_close(struct content *content);
-/* Publishes the logged changes, which must all be CHANGE_SETs of an empty file, after
- * ATTRIBUTES_DELAY_MS, unless that happens earlier. Later writes keep their own delay. */
+/* Schedules the publication of an empty file's logged changes, which must all set attributes
+ * (CHANGE_SET), after ATTRIBUTES_DELAY_MS at the latest. Later writes keep their own delay. */
 void content_defer_initial_attributes(struct content *content);
 /* Returns true if content_defer_close() or content_defer_initial_attributes() has left changes
  * unpublished. It then calls `done` when their publication has ended, never before returning. The
  * delay is not cut short. */
 bool content_wait_deferred_close(struct content *content, waitq_fn *done, void *arg);
-/* Publishes the logged changes of mode, owner, ACL and times, and calls `done` (may be NULL). While
- * the contents are being replaced, these changes are applied to the published contents, as far as
- * image_withhold() allows, and no publication may be in progress. Otherwise this is
- * content_publish(). */
+/* Publishes the logged changes of mode, owner, ACL and times, and calls `done` (may be NULL). If
+ * the file was truncated to be rewritten (`replacing`), applies only these changes to the old
+ * stored data, except for mode bits that would expose it (image_withhold()); no publication may
+ * then be in progress. Otherwise this is content_publish(). */
 void content_publish_attributes(struct content *content, waitq_fn *done, void *arg);
 /* Schedules content_publish_attributes() after ATTRIBUTES_DELAY_MS, unless a publication has begun
  * by then. */
 void content_publish_attributes_later(struct content *content);
 /* Reports to the cluster's record of losses that acknowledged changes were dropped with `error`. */
 void content_report_loss(struct content *content, int error);
-/* Returns true if the file is open here with a version read before `before_ns`, so that it may
- * still use that version's data. */
+/* Returns true if this file system has `file` open with a version that was read before `before_ns`,
+ * and may therefore still read that version's chunks. */
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
 
 /* ---- content/new_files.c: the unpublished new files in the directory with a key prefix ---- */
@@ -417,8 +433,8 @@ int64_t new_files_oldest_ns(const struct fs *fs, struct slice prefix);
 void new_files_publish(struct fs *fs, struct slice prefix, waitq_fn *done, void *arg);
 
 /* ---- content/publish_appends.c ---- */
-/* Publishes the appends that a read up to `end` may return. Calls `done` with 0, possibly before
- * returning, and within a second whatever the outcome. */
+/* Before a read up to offset `end`, publishes the local appends that the read may return. Calls
+ * `done` with 0, possibly before returning, and within a second whatever the outcome. */
 void content_publish_appends(struct content *content, uint64_t end, waitq_fn *done, void *arg);
 
 #endif

@@ -9,8 +9,9 @@
 /* Returns true if the open file has no unpublished writes, and no operation in progress. */
 bool content_is_at_rest(const struct content *content);
 
-/* Serializes an idle open file, or deserializes into a new one. Includes its whole version, so that
- * readers stay on it, but not its handle counts or the session of its locks. */
+/* For a handover to a new process, saves an idle open file, or restores it into a new content.
+ * Includes its whole version, so that readers stay on it, but not its handle counts or the session
+ * of its locks. */
 void content_state(struct state_io *io, struct content *content);
 
 #endif

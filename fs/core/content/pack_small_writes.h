@@ -7,12 +7,14 @@
 
 struct pack {
     struct content *content;
-    size_t bytes; /* bytes that pack_add() has yet to receive */
+    /* bytes of small writes still to be packed; determines the size of the next chunk */
+    size_t bytes;
     bool durable; /* store the chunks durably */
     struct segment *open;
 };
 
-/* Moves the extent's bytes into the open chunk, and uploads that chunk when it is full. */
+/* Moves the extent's bytes into the chunk that `pack` is filling, and uploads that chunk when it is
+ * full. */
 void pack_add(struct pack *pack, struct extent *extent);
 void pack_end(struct pack *pack);
 
@@ -21,8 +23,8 @@ void pack_end(struct pack *pack);
 /* Offers a full segment of written data for repacking in file order. Returns true if it stays in
  * memory, to be repacked with others. */
 bool pack_later(struct content *content, struct segment *segment);
-/* Resets the packing state when a publication begins, because the publication packs the data
- * itself. */
+/* Resets the repacking of small writes into chunks when a publication begins, because the
+ * publication packs that data itself. */
 void pack_frozen(struct content *content);
 
 #endif

@@ -72,7 +72,8 @@ enum publish_scope {
 struct publication {
     uint8_t state; /* the current step, an enum publish_step */
     enum publish_scope scope;
-    /* mode bits that stay cleared until the new contents are published (image_withhold()) */
+    /* mode bits that would expose the file's old data, and so stay cleared until the new data is
+     * published (image_withhold()) */
     uint32_t withheld;
     struct fs *fs;
     struct content *content; /* reference to the open file that is being published */
@@ -91,39 +92,45 @@ struct publication {
     bool was_born;
     bool durable;                /* true if the put in flight is a durable put */
     struct toystore_op unsynced; /* op id of a durable put whose sync has timed out */
-    /* callback for the outcome of the put in `unsynced`, once that is known */
+    /* callback for the outcome of the durable put whose sync has timed out (`unsynced`) */
     toystore_done_fn *put_done;
-    struct blob *extra; /* `extra` metadata of the directory entry that is being put */
+    struct blob *extra; /* rename metadata (seen.extra) of the directory entry that is being put */
     bool replaces; /* true if the file record being put replaces the record of the base version */
     /* version of the inline file from which the file record was made */
     struct toystore_op made_from;
     /* version of the file record that this publication has put for an inline file */
     struct toystore_op put_record;
     uint64_t put_record_ns; /* when the last put of a record was sent */
-    /* version of the directory entry from which `put_record` was made */
+    /* version of the inline file from which this publication made the file record `put_record` */
     struct toystore_op put_record_from;
     bool included; /* true if the base version already contains the changes being published */
-    /* true if another mount may also use `put_record`, as when it replaced that mount's record */
+    /* true if another mount may also use the file record that this publication has put
+     * (`put_record`), as when that put replaced the other mount's record */
     bool others_record;
     bool is_named; /* true if a directory entry refers to the file record */
     /* version of a conflicting file record, which may be overwritten if the directory entry is
      * unchanged */
     struct toystore_op stale_record;
-    /* version of the sealed file record for which the directory entries were put again */
+    /* version of the write-blocked file record (links_seal()) for which the file's directory
+     * entries were put again */
     struct toystore_op renewed_for;
-    /* RENEW step: index of the next name to put again, and number of names put so far */
+    /* while the file's entries are put again to defeat a conditional delete (RENEW): index of the
+     * next name, and number of names put so far */
     size_t renew_at, renewed_count;
     /* FILEID of a file record that no name will refer to, and that must be deleted */
     struct toystore_op abandoned;
 
     /* The target's data. The lists of chunks are sorted by name. */
-    /* chunks in the new file record; after GARBAGE, also those merged into its pages */
+    /* chunks that the new file record lists; after the GARBAGE step, also those that were merged
+     * into its extent pages */
     struct segments chunks;
     struct segments base_chunks; /* chunks in the file record of the base version */
-    /* index of the next of `chunks` that publish_anew() checks for a repeated upload */
+    /* index of the next of `chunks` to check for having been stored under another FILEID or
+     * session, which requires a new upload */
     size_t anew_at;
     uint64_t written_bytes; /* total size of the chunks that are new in this version */
-    /* the target's extent map before the PAGES step, from which a retry starts */
+    /* the new version's extent map before its extents were merged into pages; a retry starts from
+     * it */
     struct extent_map unpaged;
     bool has_unpaged;
     bool lacks_page;       /* true if an extent page of the base version is gone from the store */
@@ -219,8 +226,8 @@ void publish_replay(struct publication *publication);
 /* Handles a failed publication. Returns true if its changes are dropped, and false if they are kept
  * for a later one. */
 bool publish_fail(struct publication *publication, int error);
-/* Continues a publication with REBASE once a newer file version has loaded, or ends it with
- * `error`. */
+/* Callback for the load of a newer file version: replays the publication's changes on that version
+ * (REBASE), or ends the publication with `error`. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
 publish_step_fn publish_chunks, publish_compact;
@@ -230,14 +237,16 @@ publish_step_fn publish_anew;
 bool publish_names(struct publication *publication, const struct segment *chunk);
 /* content/publish_pages.c */
 publish_step_fn publish_pages, publish_garbage;
-/* Restores the target's extent map to its state before the PAGES step, if that step has run. */
+/* Undoes the merge of extents into pages (the PAGES step) in the version to publish, if that step
+ * has run. */
 void publish_undo_pages(struct publication *publication);
 /* Returns true if a new chunk or page was stored for another FILEID or session than the current
  * ones, and must be uploaded again. */
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
 /* content/publish_sync.c */
 publish_step_fn publish_sync_data, publish_sync_record;
-/* Returns true if the target's record gets FLAG_UNSYNCED (rules/torn_files.h). */
+/* Returns true if the new file record must be marked as holding a new file's first, never synced
+ * contents (FLAG_UNSYNCED, rules/torn_files.h). */
 bool publish_is_unsynced(const struct publication *publication);
 /* Returns true if the new file record must state whether all its chunks and pages are durable. */
 bool publish_notes_durability(const struct publication *publication);
@@ -247,8 +256,9 @@ publish_step_fn publish_record, publish_rival;
 bool publish_lists(const struct published *base, struct slice key);
 /* content/publish_sealed_record.c */
 publish_step_fn publish_renew;
-/* Returns true if the file record is sealed by a conditional delete, so that the file's directory
- * entries must be put again (RENEW) before the record. */
+/* Returns true if a conditional delete has blocked writes to the file record (links_seal()). The
+ * file's directory entries must then be put again before the record (RENEW), which makes that
+ * delete fail. */
 bool publish_must_renew(const struct publication *publication);
 
 #endif

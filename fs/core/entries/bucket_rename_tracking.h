@@ -10,12 +10,12 @@
  * After an error the caller must not move it. Both keys must remain valid until `done`. */
 void bucket_watch_begin(struct fs *fs, const struct seen *seen, struct slice from, struct slice to,
                         void (*done)(void *arg, int error), void *arg);
-/* Records in the list of displaced S3 buckets that the bucket `seen` is now at `key`. An error
- * leaves only a needless warning. */
+/* After an attempted rename or removal, records the bucket `seen` as now at `key` in the list of
+ * renamed or removed S3 buckets with object lock. An error leaves only a needless warning. */
 void bucket_watch_end(struct fs *fs, const struct seen *seen, struct slice key,
                       void (*done)(void *arg, int error), void *arg);
-/* Drops a deliberately deleted bucket from the record of displaced buckets. Call it in place of
- * bucket_watch_begin() and bucket_watch_end(). */
+/* Drops a deliberately deleted bucket from the list of renamed or removed S3 buckets with object
+ * lock. Call it in place of bucket_watch_begin() and bucket_watch_end(). */
 void bucket_watch_drop(struct fs *fs, const struct seen *seen, void (*done)(void *arg, int error),
                        void *arg);
 

@@ -18,7 +18,8 @@ static inline bool dir_prefix_is_implicit(uint32_t flags)
 {
     return (flags & (TOYSTORE_FLAG_PREFIX | TOYSTORE_FLAG_MOVING)) == 0;
 }
-/* Returns `flags` without the prefix flags. A put with the result keeps the directory's prefix. */
+/* Returns a directory entry's `flags` without those that say where its key prefix is
+ * (DIR_PREFIX_FLAGS). A put with the result keeps the directory's prefix. */
 static inline uint32_t dir_prefix_strip_flags(uint32_t flags)
 {
     return flags & ~(uint32_t)DIR_PREFIX_FLAGS;

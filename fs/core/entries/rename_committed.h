@@ -15,10 +15,11 @@ struct committed_name {
 
 /* Returns the committed rename at `key`, or NULL. The result is valid until the next event. */
 struct committed_name *rename_committed_at(struct fs *fs, struct slice key);
-/* Returns the entry that will replace the intent record, without a version. The caller frees it. */
+/* Sets *ret to the final entry, without a version, that will replace the committed rename's intent
+ * record. The caller frees it. */
 void rename_committed_entry(const struct committed_name *decided, struct seen *ret);
-/* Checks whether the intent record still exists. If not, another mount has cleaned it up, and may
- * have changed the name since. */
+/* Checks whether the committed rename's intent record still exists. If not, another mount has
+ * cleaned it up, and may have changed the name since. */
 void rename_committed_check(struct fs *fs, const struct committed_name *decided,
                             void (*done)(void *arg, bool stands), void *arg);
 

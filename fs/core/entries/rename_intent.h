@@ -16,7 +16,8 @@
 struct saved_entry {
     enum toystore_kind kind;
     struct toystore_attributes attributes;
-    struct blob *value, *extra; /* the directory entry's value and `extra` metadata; owned */
+    /* the entry's value, and its rename metadata or extended attributes (seen.extra); owned */
+    struct blob *value, *extra;
 };
 
 /* Copies the entry `seen` at `key`. The copy of a directory states the prefix of its entries, so it
@@ -29,7 +30,7 @@ struct rename_intent {
     enum moving_state state;
     struct toystore_op move; /* op id that identifies this rename attempt */
     struct slice other;      /* key of the rename's other name */
-    /* with MOVING_DONE: version of the valid intent record at the new name */
+    /* in the commit record (MOVING_DONE): version of this rename's intent record at the new name */
     struct toystore_op claim;
     const struct saved_entry *here, *comes;
     /* true if the record is not synced, because no other step needs it after a power cut */
@@ -38,7 +39,7 @@ struct rename_intent {
 
 /* Puts the intent record `mark` at `key`, or the entry `standing` if `mark` is NULL. The put is
  * conditional on the versions in `over`, or on absence if there are none. If `session` is given,
- * the put is tied to that session.
+ * the put is rejected once that session has ended.
  *
  * The two names may have different replicas, so a power cut could keep a step and undo the one
  * before it. The put is therefore durable, unless it deletes the name. */
@@ -62,13 +63,14 @@ typedef void dir_location_done_fn(void *arg, int error, struct slice key,
                                   const struct toystore_op *said);
 void dir_location_read(struct fs *fs, const struct toystore_op *file, dir_location_done_fn *done,
                        void *arg);
-/* Records `key` as the directory's location, but only while `claim` is the version at `key`, so
- * that an earlier rename cannot overwrite the location from a later one. */
+/* Stores `key` as the current name in the location record of the directory `file`, but only while
+ * the entry at `key` has the version `claim`, so that an earlier rename cannot overwrite the
+ * location from a later one. */
 void dir_location_update(struct fs *fs, const struct toystore_op *file, struct slice key,
                          const struct toystore_op *claim, void (*done)(void *arg, int error),
                          void *arg);
-/* Records `key` as the location, conditional on the record's version `said` (none: no record).
- * -EEXIST: the record has changed. */
+/* Stores `key` as the current name in the location record of the directory `file`, if that record
+ * has the version `said` (none: no record). -EEXIST: the record has changed. */
 void dir_location_write(struct fs *fs, const struct toystore_op *file, struct slice key,
                         const struct toystore_op *said, void (*done)(void *arg, int error),
                         void *arg);

@@ -7,13 +7,14 @@
 
 #include "rules/parent_dir_check.h"
 
-/* Seals the directory `seen` at `key` against new entries, and checks that it is empty. On success
- * `seen` is updated to the sealed version. Both must remain valid until `done`. Errors: -ENOTEMPTY;
- * -EAGAIN if the directory was changed concurrently and must be read again. */
+/* Before an rmdir, *seals* the directory `seen` at `key` against new entries, by setting
+ * FLAG_CLOSING, and checks that it is empty. On success `seen` is updated to the sealed version.
+ * Both must remain valid until `done`. Errors: -ENOTEMPTY; -EAGAIN if the directory was changed
+ * concurrently and must be read again. */
 void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
               void (*done)(void *arg, int error), void *arg);
-/* Seals an S3 bucket like dir_seal(), but allows files in it: it must only have no object
- * versions. */
+/* Blocks new entries in an S3 bucket like dir_seal(). The bucket may have files, but must have no
+ * object versions. */
 void dir_seal_without_versions(struct fs *fs, struct slice key, struct seen *seen,
                                void (*done)(void *arg, int error), void *arg);
 
@@ -21,11 +22,12 @@ void dir_seal_without_versions(struct fs *fs, struct slice key, struct seen *see
  * layer's read has waited for a rename in progress, and gives -ESTALE if another file has the
  * name. */
 enum parent_verdict dir_seal_judge(int error, const struct seen *seen);
-/* Removes the seal from the directory `seen` at `key`, unless the directory has changed since. */
+/* Allows new entries again in the directory `seen` at `key` (undoes dir_seal()), unless the
+ * directory has changed since. */
 void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
                      toystore_done_fn *done, void *arg);
-/* Removes the directory's seal like dir_seal_remove(). With `is_flagged`, also durably sets
- * FLAG_IN_TRASH (entries/trash.h); otherwise clears that flag. */
+/* Allows new entries in the directory again, like dir_seal_remove(). With `is_flagged`, also
+ * durably sets FLAG_IN_TRASH (entries/trash.h); otherwise clears that flag. */
 void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen, bool is_flagged,
                        toystore_done_fn *done, void *arg);
 

@@ -9,16 +9,17 @@
 
 #include "fs/core/store/fs_priv.h"
 
-/* Returns true if a rename or a recreation has given the directory `seen` its name. */
+/* Returns true if a rename or a recreation has given the directory `seen` its name, so that this
+ * may be a stale second name. */
 static inline bool stale_name_is_possible(const struct seen *seen)
 {
     return seen->kind == TOYSTORE_DIRECTORY &&
            (seen->attributes.flags & (FLAG_RENAMED | TOYSTORE_FLAG_PREFIX)) != 0;
 }
 
-/* Deletes `key` if it is a stale second name of the directory `file`, left by the merge of a fork.
- * Calls `done` once: with 0 if the name is valid, with -ENOENT if it is stale, or with another
- * error if that is unknown. */
+/* Deletes `key` if it is a stale second name of the directory `file`, left by the merge of two
+ * diverged histories that had each renamed it. Calls `done` once: with 0 if the name is valid, with
+ * -ENOENT if it is stale, or with another error if that is unknown. */
 void stale_name_check(struct fs *fs, struct slice key, const struct toystore_op *file,
                       void (*done)(void *arg, int error), void *arg);
 

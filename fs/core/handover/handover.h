@@ -13,7 +13,8 @@
 #include "fs/core/store/fs_types.h"
 #include "fs/core/store/handover_serialization.h"
 
-/* Begins a handover: starts returning this mount's lock delegations, and takes no new ones. */
+/* Begins to hand the mount over to a new process: starts returning this mount's lock delegations,
+ * and takes no new ones. */
 void fs_handover_begin(struct fs *fs);
 
 /* Receives the result of fs_handover_publish(). `failure` (borrowed) describes the failed step and
@@ -42,17 +43,18 @@ const char *fs_handover_obstacle(struct fs *fs);
  * which outlives this process (locks/handover.h). Returns false if no lock is held. */
 bool fs_handover_park_locks(struct fs *fs, struct toystore_op placeholder);
 
-/* Writes the state of a quiescent file system with parked locks, or reads it into a new one. After
- * a read, even of a malformed state, nothing is deleted until fs_handover_resume(). */
+/* Writes the state of a quiescent file system, after fs_handover_park_locks(), or reads it into a
+ * new one. After a read, even of a malformed state, nothing is deleted until
+ * fs_handover_resume(). */
 void fs_handover_state(struct state_io *io, struct fs *fs);
 
 /* Keeps the pending deletions of this file system and of its open files from being saved to disk at
- * exit: another process would run them on data that the next worker reads. Call it once the state
- * is written. */
+ * exit: another process would then delete data that the mount's next process still reads. Call it
+ * once the state is written. */
 void fs_handover_release_leftovers(struct fs *fs);
 
-/* Frees the restored inodes that only the old process held. Call it after the watches and the
- * snapshots have taken their inodes again. */
+/* Frees the restored inodes that only the old process held. Call it after the restored inotify
+ * watches and entered snapshots have taken their inode references again. */
 void fs_handover_release_unused(struct fs *fs);
 
 /* Resumes chunk deletion after a mount's handover, and starts taking over the mount's locks. */

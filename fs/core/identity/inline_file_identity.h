@@ -27,21 +27,22 @@ bool created_by_this_session(struct fs *fs, const struct toystore_op *file);
 /* Returns true if this mount must promote the entry to a file record before renaming it: the entry
  * is an inline file that this session did not create. */
 bool rename_needs_promotion(struct fs *fs, const struct seen *seen);
-/* Returns the session to which the puts that rename `seen` are tied: the creating session of an
- * inline file, and otherwise none. */
+/* Returns the session that must still be live for the puts that rename `seen` to succeed: the
+ * session that created an inline file, and otherwise none. */
 struct toystore_op rename_session(const struct seen *seen);
 
 /* ---- entries that a rename has put; the caller owns a returned blob ---- */
-/* Builds the `extra` for the new name of `source`, which takes the place of `target`: the target's
- * forwarding pointers and a rename mark (struct came), or the extended attributes of a non-file. */
+/* Builds the metadata (seen.extra) of the entry that results from renaming `source` over `target`.
+ * For a regular file, that is the target's forwarding pointers and a record of the rename (struct
+ * came); otherwise it is the extended attributes. */
 struct blob *renamed_extra(const struct seen *source, const struct seen *target, bool replaces);
-/* Returns the `extra` for the next version of a modified entry: the same as `extra`, but its rename
- * mark no longer says that it is a copy of the version at the old name. */
+/* Returns the rename metadata (seen.extra) for the next version of a modified entry: a copy of
+ * `extra` that no longer says that the entry equals the version at its old name. */
 struct blob *changed_extra(struct blob *extra);
 /* Returns the version, at the old name, of which a renamed entry is still an unchanged copy.
  * Returns a zero op if the entry was not renamed, or has changed since. */
 struct toystore_op copied_from(const struct blob *extra);
-/* Returns true if the entry came from a rename that may replace files. */
+/* Returns true if the entry got its name from a rename that was allowed to replace a file. */
 bool came_by_replacing(const struct seen *seen);
 
 enum create_outcome { CREATE_FAILS, CREATE_FINDS_DIRECTORY, CREATE_REPLACED, CREATE_MERGES };
@@ -86,8 +87,8 @@ enum name_state name_state_after(enum name_state state, enum name_event event, b
 
 /* ---- identity/forwarding_pointers.c: forwarding pointers and rename marks in `extra` ---- */
 struct blob *moves_add(const struct blob *moves, const struct toystore_op *file, struct slice to);
-/* Returns a copy of the forwarding pointers without those of `file`, for when that file has
- * returned to the name. */
+/* Returns a copy of `moves`, the forwarding pointers that renames have left at a name, without
+ * those of `file`. Use it when that file returns to the name. */
 struct blob *moves_without(struct slice moves, const struct toystore_op *file);
 bool moves_find(struct slice moves, const struct toystore_op *file, struct slice *ret_to);
 /* Cycle detection for following forwarding pointers from name to name. Starts zeroed. */
@@ -110,11 +111,13 @@ struct came {
 };
 bool moves_came(struct slice extra, struct came *ret);
 struct blob *moves_with_came(struct slice extra, struct came came);
-/* Returns the `extra` for the tombstone of `entry`. If that refers to a file record, it notes the
- * removal, so that a check can tell the record from one that has lost its name. */
+/* Returns the rename metadata (seen.extra) for the tombstone of `entry`. If the entry refers to a
+ * file record, the result records the removal, so that a consistency check can tell a deleted file
+ * from one that has lost its name by accident. */
 struct blob *moves_with_removal(const struct seen *entry);
 bool moves_have_removal(struct slice extra, const struct toystore_op *file);
-/* Returns the `extra` for an entry of `file` that takes the place of `target`. */
+/* Returns the rename metadata (seen.extra) for an entry of `file` that replaces `target`: the
+ * target's forwarding pointers for other files, its removal (moves_with_removal()), and `came`. */
 struct blob *moves_replacing(const struct seen *target, const struct toystore_op *file,
                              struct came came);
 

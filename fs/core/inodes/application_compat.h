@@ -21,14 +21,14 @@
 
 #include "fs/core/inodes/inode.h"
 
-/* Records a FLUSH by `thread` (0: unknown). Returns true if the FLUSH must not publish, because a
- * redirection's first write may be about to follow. */
+/* Records a FLUSH by `thread` (0: unknown). Returns true if the FLUSH must not publish, because the
+ * first write of a shell redirection (`> file`) may be about to follow. */
 bool compat_note_flush(struct handle *handle, uint32_t thread);
-/* Records a write by `thread` (0: unknown), and updates handle->redirection. Call it before
- * handle->written is set. */
+/* Records a write by `thread` (0: unknown), and decides again whether the handle is a shell
+ * redirection. Call it before handle->written is set. */
 void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, size_t size);
 /* Returns true if the writer may never see the result of a close by `thread` (0: unknown): the
- * handle is a redirection, the thread is exiting, or it belongs to another process. */
+ * handle is a shell redirection, or the thread is exiting or belongs to another process. */
 bool compat_close_is_unchecked(const struct handle *handle, uint32_t thread);
 /* Returns true for a small write through a shell redirection, which returns only once it is
  * published. */
@@ -36,7 +36,7 @@ bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_
 /* Returns true if the mount is exported, and `thread` is an NFS server's or cannot be inspected. */
 bool compat_is_nfs_server(const struct fs *fs, uint32_t thread);
 /* Returns true if the mount is exported, and `thread` is known to be the kernel's NFS server. That
- * creates every file with a lookup and a mknod, and passes EEXIST on even to an open without
+ * server creates every file with a lookup and a mknod, and passes EEXIST on even to an open without
  * O_EXCL. After EAGAIN its client repeats the open. */
 bool compat_is_kernel_nfs_server(const struct fs *fs, uint32_t thread);
 /* Returns true for the key of SQLite's shared-memory file, NAME-shm. */

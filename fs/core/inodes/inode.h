@@ -34,15 +34,17 @@ enum { PATH_PREFETCH_LOOKUPS = 3 };
 struct path_prefetch {
     /* node ids that the latest lookups in the directory found, newest first; 0: none */
     uint64_t next[PATH_PREFETCH_LOOKUPS];
-    bool differs; /* true if a lookup in the directory has missed, or has found a different node */
-    uint64_t asked_ns; /* time of the last prefetch */
-    uint64_t used_ns;  /* time of the last request for this inode */
+    /* true if lookups in the directory found different nodes, or none; prefetch requires that */
+    bool differs;
+    uint64_t asked_ns; /* when this inode's entry, or the path below it, was last prefetched */
+    /* time of the last file system request for this inode, which decides when to prefetch */
+    uint64_t used_ns;
 };
 
 /* The last lookup that found a file. */
 struct found_by {
     uint32_t thread;
-    uint64_t key; /* hash of the key that was looked up */
+    uint64_t key; /* hash of the directory entry's key under which a lookup last found the file */
     uint64_t at_ns;
 };
 
@@ -58,14 +60,17 @@ struct kernel_copy {
     /* hash of the mode, owner and group in the last reply, even a discarded one */
     uint64_t last_access;
     uint64_t last_acl; /* hash of the last access ACL sent to the kernel; survives invalidation */
-    /* when `last_access` or `last_acl` last changed, except by a local chmod; 0: never */
+    /* when the mode, owner or ACL sent to the kernel last changed, except by a local chmod; 0:
+     * never */
     uint64_t changed_ns;
-    uint64_t notified_ns; /* when the last cache notification to the kernel ended */
-    /* sequence number of the last logged append that went through the page cache */
+    /* when the last invalidation or update of the kernel's cache of this file ended */
+    uint64_t notified_ns;
+    /* change log sequence number of the last append that went through the page cache */
     uint64_t appended;
     /* true after a write since the last reply: the kernel requests the size before using it */
     bool size_has_expired;
-    /* true while the kernel may not yet have discarded its pages for the first open */
+    /* true while the kernel may not yet have dropped the outdated pages that an open told it to
+     * drop */
     bool is_emptying;
     /* update of the kernel's pages and size that is in progress; NULL: none */
     struct kernel_refresh *refresh;
@@ -86,28 +91,33 @@ struct inode {
     uint64_t noted;      /* hash of the key that the inode's NFS handle record has; 0: unknown */
     uint64_t lookups;    /* the kernel's lookup count */
     struct list known;   /* in fs->inodes->known */
-    unsigned busy;       /* references from requests, handles and the content */
-    uint64_t number;     /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
-    bool is_second; /* true if an interrupted rename has left another file with the same FILEID */
+    unsigned busy; /* number of references to the inode from requests, handles and its open file */
+    uint64_t number; /* overrides st_ino, to keep it stable or unique; 0: use the FILEID */
+    bool is_second;  /* true if an interrupted rename has left another file with the same FILEID */
     /* the inode's known keys (struct name); the first is used to read it from the store */
     struct list names;
     /* key prefix of a directory's entries; owned; NULL: the directory's own key */
     struct slice prefix;
-    struct slice original; /* owned: a renamed directory's first known key; NULL: none */
-    uint64_t named_ns;     /* when the inode last got a name */
-    uint64_t put_ns;       /* when this mount's last put of the file was acknowledged */
+    /* a renamed directory's first known key, read if it has no location record; owned; NULL:
+     * none */
+    struct slice original;
+    uint64_t named_ns; /* when the inode last got a name */
+    uint64_t put_ns;   /* when this mount's last put of the file was acknowledged */
     /* this mount's renames of the file that are in progress, and their waiters */
     struct rename_pin pin;
-    unsigned links_before; /* link count before the last local unlink of a hard link */
+    /* st_nlink before this mount last removed one of the file's hard links */
+    unsigned links_before;
     /* when the last local unlink of a hard link was answered; UINT64_MAX: in progress */
     uint64_t unlinked_ns;
     bool gone;    /* true if no known name leads to the inode any more, or it has none yet */
     bool removed; /* true for a directory or open file that a search of the store did not find */
     /* true if the last check found this directory in a removed tree (trash_check.h) */
     bool is_in_trash;
-    /* trash checks that began up to this time do not read this directory's entry again */
+    /* checks for a removed ancestor (trash_check.h) that began up to this time need not read this
+     * directory's entry again */
     uint64_t name_checked_ns;
-    struct waitq name_waiters; /* trash checks that wait for the read of this directory's entry */
+    /* checks for a removed ancestor (trash_check.h) that wait for this directory's entry */
+    struct waitq name_waiters;
     /* For a directory in the trash in which a copy of a tree is built: the key prefix of the
      * directory into which the copy will move, and which counts as its parent. Otherwise NULL. */
     struct blob *destination;
@@ -125,21 +135,24 @@ struct inode {
     struct found_by found_by;
     /* true if the inode has or had an inotify or fanotify watch (changes/watched_files.c) */
     bool watched;
-    bool shown;           /* true if the last lookup of the dentry `told_at` returned this inode */
+    /* true if the last lookup of this directory's kernel dentry (`told_at`) returned this inode */
+    bool shown;
     uint64_t pages;       /* hash of the file version in the kernel's page cache; 0: unknown */
     unsigned paged_opens; /* number of open handles that use the kernel's page cache */
     /* number of open handles that use the page cache and allow a writable mapping */
     unsigned mappers;
     unsigned dropping; /* page cache invalidations in progress */
     struct kernel_copy kernel;
-    struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
+    /* copies of the kernel's pages, to find the bytes changed through mmap; NULL: none are kept */
+    struct page_diff *twins;
     /* when a program set this directory's times; earlier changes of entries leave them alone */
     int64_t times_set_ns;
     /* when any mount last set this directory's mtime; earlier changes of entries leave it alone */
     int64_t mtime_set_ns;
     enum control control;
-    unsigned report_opens; /* number of open handles that hold the text of this control file */
-    uint64_t moment_us;    /* CONTROL_SNAPSHOT: the snapshot's time */
+    /* number of open handles that hold the text of this virtual file below .toystore */
+    unsigned report_opens;
+    uint64_t moment_us; /* CONTROL_SNAPSHOT: the snapshot's time */
     /* CONTROL_SNAPSHOT: true if fs_snapshot_enter() has been called for this directory */
     bool moment_entered;
     /* the file's lock state (locks/locks.h); NULL: not locked recently */
@@ -176,9 +189,10 @@ struct inodes {
     size_t unsynced_count;
     struct slab unsynced_slab;
     struct list second_looks; /* rechecks of removed directories (rmdir_recheck.c) */
-    /* true once fs_drain() has begun: failed checks of directories are not repeated */
+    /* true once fs_drain() has begun: failed checks that a directory exists, or is empty after
+     * rmdir, are not repeated */
     bool is_ending;
-    /* checks of parent directories that have ended without an answer since fs_drain() */
+    /* number of checks that a new entry's parent exists that got no answer since fs_drain() */
     size_t unchecked_parents;
     struct list known; /* non-directories that the kernel caches, in LRU order */
     size_t known_count;
@@ -226,13 +240,14 @@ struct slice inode_key(const struct inode *inode);
 struct slice inode_prefix(const struct inode *inode);
 /* Returns the directory whose entries have this prefix; NULL if none is known. */
 struct inode *directory_at(struct fs *fs, struct slice prefix);
-/* Replaces a directory's prefix with its parent's. Returns false at the root, and if the parent is
- * unknown. Outdated inodes can form a cycle, so a walk must end at DIRECTORY_DEPTH_MAX. */
+/* Replaces `*prefix`, the key prefix of a directory's entries, with that of its parent directory.
+ * Returns false at the root, and if the parent is unknown. Outdated inodes can form a cycle, so a
+ * walk must end at DIRECTORY_DEPTH_MAX. */
 bool directory_step_up(struct fs *fs, struct slice *prefix);
 enum { DIRECTORY_DEPTH_MAX = 4096 };
-/* Makes this inode the one that directory_at() returns, if its directory has several inodes. Call
- * it before creating an entry in the directory: the kernel will not forget this inode during the
- * request. */
+/* If the directory has several inodes, as after a move by another mount, makes this the one that
+ * directory_at() returns. Call it before creating an entry in the directory: the kernel will not
+ * forget this inode during the request. */
 void directory_used(struct inode *inode);
 /* Makes `key` a name of this inode, and of no other. */
 void inode_add_name(struct inode *inode, struct slice key);
@@ -242,7 +257,8 @@ void inode_remove_name(struct inode *inode, struct slice key);
  * results of fstat and stat. */
 void inode_set_file_id(struct inode *inode, const struct toystore_op *file);
 
-/* Caches a copy of `seen`. An attributes-only read of the cached version just renews its age. */
+/* Caches a copy of the directory entry `seen` in the inode. If `seen` is an attributes-only read of
+ * the version that is already cached, only renews that version's age. */
 void inode_cache_version(struct inode *inode, const struct seen *seen);
 /* Caches the version in a reply from the store, unless the reply may be older than the cache. */
 void inode_cache_reply(struct inode *inode, const struct seen *seen);
@@ -267,16 +283,17 @@ bool inode_is(const struct inode *inode, const struct seen *seen);
 /* Finds or creates the inode for the entry `seen` at `key`, and returns a reference. `parent` is
  * the node under which the kernel gets the entry; 0 if the kernel does not get it. */
 struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen);
-/* Like inode_for(), for an entry that is a separate file, although an inline file under another
- * name has the same FILEID. */
+/* Finds or creates an inode like inode_for(), for an entry that is a separate file although it
+ * shares its FILEID with an inline file, as after an interrupted rename. */
 struct inode *inode_for_second(struct fs *fs, uint64_t parent, struct slice key,
                                const struct seen *seen);
 /* Returns a reference to the inode's content. If there is none, creates one, not yet loaded. */
 struct content *inode_content(struct inode *inode);
 
 /* ---- inodes/rename_pin.c ---- */
-/* Pins the inode for a rename and stores a reference in `*ret`, until rename_unpin(). Does
- * nothing if `*ret` is already set, or if `inode` is NULL or a directory. */
+/* Marks the file as being renamed by this mount, so that reads of its names wait, and stores a
+ * reference in `*ret`, until rename_unpin(). Does nothing if `*ret` is already set, or if `inode`
+ * is NULL or a directory. */
 void rename_pin(struct inode **ret, struct inode *inode);
 void rename_unpin(struct inode **held);
 static inline bool inode_is_pinned(const struct inode *inode)
@@ -291,11 +308,12 @@ bool rename_pin_wait(struct inode *inode, waitq_fn *done, void *arg);
 /* Returns true if the loaded content takes precedence over the store: it has unpublished changes,
  * is being published, or has lost its name. */
 bool inode_has_local_state(const struct inode *inode);
-/* Returns true if the file has local state, but its changes may be replayed on a newer version. */
+/* Returns true if the open file has unpublished changes that may now be replayed on a newer version
+ * from another mount. */
 bool inode_may_rebase(const struct inode *inode);
-/* Returns true if the loaded content is older than the cached version, as when it is being read. It
- * then shows the mode, owner and ACL of the cached version, by which the kernel judges all calls.
- */
+/* Returns true if the open file's loaded version is older than the inode's cached one, as while a
+ * reader is in the middle of it. The inode then shows the newer version's mode, owner and ACL,
+ * which the kernel uses for all permission checks. */
 bool inode_holds_old_version(const struct inode *inode);
 /* The request that has found a newer file version: a read or seek, or a stat or lookup. */
 enum version_asker { ASKER_READS, ASKER_STATS };
@@ -305,7 +323,7 @@ enum version_asker { ASKER_READS, ASKER_STATS };
 void inode_switch_version(struct inode *inode, const struct seen *seen, enum version_asker asker,
                           void (*done)(void *arg, int error), void *arg);
 
-/* Updates the inode's cached version after its content was published. */
+/* Updates the inode's cached version after the open file's changes were stored as a new version. */
 void inode_published(struct inode *inode);
 
 /* Sets the ctime of the inode and of its open content, after its names have changed. */
@@ -313,15 +331,17 @@ void inode_names_changed(struct inode *inode, int64_t ctime_ns);
 
 /* ---- inodes/mode_from_acl.c ---- */
 
-/* Saves in the inode the mode bits that the ACL of `seen` withholds. Call it before caching `seen`,
- * whose file record may later be dropped from the cache. */
+/* Saves in the inode the mode bits that the ACL of the entry `seen` denies. Call it before caching
+ * `seen`, whose file record may later be dropped from the cache. */
 void reduced_mode_note_version(struct inode *inode, const struct seen *seen);
-/* Saves in the inode the mode bits that the ACL of `image` withholds. For a published version,
- * which is cached without its file record. */
+/* Saves in the inode the mode bits that the ACL of the file state `image` denies. Use it for a
+ * version that this mount has published, which is cached without its file record. */
 void reduced_mode_note_image(struct inode *inode, const struct image *image);
-/* Returns the mode that callers get for `image`, or with NULL for the inode's cached version. */
+/* Returns the mode to report for the file state `image` (NULL: the inode's cached version). With
+ * config.hides_acls, it lacks the permissions that the ACL denies. */
 uint32_t inode_shown_mode(const struct inode *inode, const struct image *image);
-/* Returns true if the mode of a listed entry can be shown, although listings have no ACLs. */
+/* Returns true if the mode in the listed entry `seen` may be reported as it is. It may not if the
+ * entry's ACL, which listings lack, could reduce it (config.hides_acls). */
 bool reduced_mode_is_listed(const struct fs *fs, const struct seen *seen);
 
 /* ---- inodes/kernel_cache.c ---- */
@@ -330,8 +350,8 @@ bool reduced_mode_is_listed(const struct fs *fs, const struct seen *seen);
 uint64_t inode_stored(const struct inode *inode);
 
 void inode_stat(const struct inode *inode, struct stat *attr);
-/* Fills `attr` for a reply to the kernel, which caches attributes briefly, and records the version
- * for inode_check_attr(). */
+/* Fills `attr` for a reply to the kernel, which caches attributes briefly, and records which file
+ * version the kernel got, for inode_check_attr(). */
 void inode_reply_attr(struct inode *inode, struct stat *attr);
 /* Like inode_reply_attr(), but reports the earlier link count if the request arrived, at
  * `asked_ns`, before the reply to this mount's last unlink of a hard link. */
@@ -343,22 +363,24 @@ void inode_reply_own_access(struct inode *inode, struct stat *attr);
 /* Answers a request with the inode's node id and attributes, and counts that as a lookup. */
 void answer_entry(struct inode *inode, fs_done_fn *done, void *arg);
 
-/* These record that the kernel sets its size of the file to `size`, or raises it to `end`. */
+/* Records that the kernel sets its cached size of the file to `size`. The next function records
+ * that the kernel raises that size to `end`. */
 void inode_note_resized(struct inode *inode, uint64_t size);
 void inode_note_extended(struct inode *inode, uint64_t end);
 /* Records the access ACL, possibly empty, that the kernel gets for its permission checks. */
 void inode_note_acl(struct inode *inode, struct slice acl);
-/* Returns true if the kernel has another mode or owner than the loaded file, or, with `needs_size`,
- * a larger size. Only a reply with attributes corrects that. */
+/* Returns true if the kernel caches a different mode or owner than the open file has, or, with
+ * `needs_size`, a larger size. Only a reply with attributes corrects that. */
 bool inode_needs_reply(const struct inode *inode, bool needs_size);
 /* Returns true if the kernel's cached size of the file is larger than the actual size. */
 bool inode_is_oversized(const struct inode *inode);
-/* Returns true if the kernel has another mode, owner or ACL than the loaded file. */
+/* Returns true if the kernel caches a different mode, owner or ACL than the open file has. */
 bool inode_is_misjudged(const struct inode *inode);
 /* The longest time that a thread is assumed to take from a permission check to its open. */
 enum { CHECK_TO_OPEN_MS = 1000 };
-/* Returns true if the kernel may have checked an open that arrived at `asked_ns` against earlier
- * permissions of the loaded file, although a reply to another thread has since corrected them. */
+/* Returns true if the kernel may have checked the permissions for an open, which arrived at
+ * `asked_ns`, against an outdated mode, owner or ACL, even if a reply to another thread has since
+ * corrected them. */
 bool inode_was_misjudged(struct inode *inode, uint64_t asked_ns);
 
 /* Invalidates the kernel's cached attributes. */
@@ -385,7 +407,8 @@ void inode_wait_dropped(struct inode *inode, void (*done)(void *arg), void *arg)
  * page lock, or blocks writeback, must not wait: a cached write, a read, a truncation. ---- */
 /* Whether a reply with attributes waits for the refresh of the kernel's pages and size. */
 enum refresh_cause { REFRESH_BEFORE_REPLY, REFRESH_IN_BACKGROUND };
-/* Starts to bring the kernel's pages and size up to the view of the loaded content. */
+/* Starts updating the kernel's cached pages and size to match the open file as this mount sees
+ * it. */
 void inode_refresh_kernel(struct inode *inode, enum refresh_cause cause);
 /* Calls `done` when the updates of the kernel's pages and size that were started so far have
  * ended. */
@@ -393,35 +416,38 @@ void inode_wait_refreshed(struct inode *inode, waitq_fn *done, void *arg);
 /* Calls `done` when the kernel's pages and size are current enough to answer a LOOKUP or
  * GETATTR. */
 void inode_refresh_for_attr(struct inode *inode, waitq_fn *done, void *arg);
-/* Calls `done` when the kernel's size covers the loaded content, and no refresh is left. */
+/* For an open: calls `done` when the kernel's cached size is at least the file's, and no update of
+ * the kernel's pages or size is in progress. */
 void inode_refresh_for_open(struct inode *inode, waitq_fn *done, void *arg);
 
 /* ---- inodes/attr_lease.c ---- */
 /* Returns true if no other mount can have changed the version that the inode shows. */
 bool inode_is_leased(const struct inode *inode);
-/* Returns true if the cached version may answer an open or a GETATTR without revalidation. Stricter
- * than inode_fresh(), because these requests need not follow a lookup. */
+/* Returns true if the inode's cached version may answer an open or a GETATTR without revalidation.
+ * Stricter than inode_fresh(), because these requests need not follow a lookup. */
 bool inode_is_current(const struct inode *inode);
 /* Returns true if the kernel may cache the inode's attributes for FS_ATTR_MS from now. */
 bool inode_grant_attr(struct inode *inode);
-/* Invalidates the attributes that depend on the lease with this hash (struct fs_lease). */
+/* Invalidates the kernel's cached attributes of the files that depend on the lease with this hash
+ * (struct fs_lease). */
 void attr_grants_revoke(struct fs *fs, uint64_t hash);
 void attr_grants_free(struct fs *fs);
 
 /* ---- inodes/mmap_writeback_diff.c: page copies, so that writeback stores only the changed bytes
  * ---- */
-/* Starts keeping copies of the file's pages in the kernel, until the file is closed. Returns true
- * if this call started it; the kernel's present pages are then invalidated. */
+/* Starts keeping copies of the pages that the kernel caches of the file, until the file is closed,
+ * so that mmap writeback can skip unchanged bytes. Returns true if this call started it; the
+ * kernel's present pages are then invalidated. */
 bool page_diff_begin(struct inode *inode);
 void page_diff_end(struct inode *inode);
-/* These three update the page copies after a read, a write or the zeroing of a range, so that the
- * copies match the kernel's pages. */
+/* After a read, updates this mount's copies of the kernel's pages, against which mmap writeback is
+ * compared. The next two do so after a write and after the zeroing of a range. */
 void page_diff_note_read(struct inode *inode, uint64_t offset, const struct iovec *iov,
                          size_t count);
 void page_diff_note_write(struct inode *inode, uint64_t offset, struct slice bytes);
 void page_diff_note_zeroed(struct inode *inode, uint64_t first, uint64_t end);
 /* Applies a writeback from the kernel to the file's content, like content_write(), but skips the
- * bytes that equal the page's copy. */
+ * bytes that are unchanged from this mount's copy of the page. */
 void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice bytes, unsigned how);
 
 /* ---- inodes/revalidate.c ---- */
@@ -447,7 +473,8 @@ void path_prefetch_start(struct inode *inode);
 /* ---- inodes/dir_dentry.c: directories, by kernel dentry (parent node and key) ---- */
 /* Returns the directory that the kernel last got for this dentry; NULL if none. */
 struct inode *dir_dentry_get(struct fs *fs, uint64_t parent, struct slice key);
-/* Records the directory's dentry, at its first lookup or after a rename by the kernel. */
+/* Records the dentry (`parent`, `key`) under which the kernel caches the directory, at its first
+ * lookup or after a rename by the kernel. */
 void dir_dentry_set(struct inode *inode, uint64_t parent, struct slice key);
 
 /* Removes the directory from the dentry index, when the kernel has forgotten it. */
@@ -463,7 +490,8 @@ uint64_t dir_dentry_current_node(struct fs *fs, uint64_t parent, struct slice ke
 bool dir_dentry_is_stale(struct fs *fs, uint64_t node, const struct seen *seen);
 
 /* ---- inodes/evict.c ---- */
-/* Counts a lookup that returns the inode to the kernel. The first one may change `inode->id`. */
+/* Increments the inode's lookup count, when a reply returns it to the kernel. The first lookup may
+ * change `inode->id`. */
 void inode_count_lookup(struct inode *inode);
 /* Asks the kernel, asynchronously, to drop the dentries of a file. */
 void inode_forget_names(const struct inode *inode);
@@ -484,8 +512,8 @@ bool name_mounted(const struct fs *fs, struct slice name);
 void inode_change(struct inode *inode, const struct change *changes, size_t count, bool by_handle,
                   uint32_t thread, void (*done)(void *arg, int error), void *arg);
 
-/* Returns the CLEAR_ bits of a CHANGE_SET (content/change_log.h) that a change by `caller`
- * requires. */
+/* Returns which set-uid and set-gid bits a change of the file by `caller` must clear, as CLEAR_
+ * bits (content/change_log.h). */
 unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller caller);
 
 /* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
@@ -493,13 +521,16 @@ unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller calle
  * `known` has the directory's cached attributes, or is NULL. */
 void dir_times_update(struct fs *fs, struct slice directory, int64_t at_ns,
                       const struct toystore_attributes *known);
-/* Call before `seen` becomes the cached version of `directory`. If it has another mount's change,
- * advances a pending update, whose times would otherwise hide those of a slower clock. */
+/* Call before `seen` becomes the cached version of `directory`. If `seen` has another mount's
+ * change, adds 1 ns to this mount's pending update of the directory's times. Otherwise the times
+ * would not change if the other mount's clock is slower. */
 void dir_times_on_version(struct inode *directory, const struct seen *seen);
-/* Call when `thread` opens `directory`. A root without a record has no times that other mounts
- * could change, so each listing by an NFS server advances them, and the clients list it again. */
+/* Call when `thread` opens `directory`. A root directory without a stored record has no times that
+ * other mounts could change. So each listing by an NFS server advances the root's times, which
+ * makes NFS clients list it again. */
 void dir_times_on_listing(struct inode *directory, uint32_t thread);
-/* Returns the directory's stored time `known_ns`, adjusted for a pending local update. */
+/* Returns the directory's stored timestamp `known_ns`, adjusted for entry changes by this mount
+ * whose update of the directory's times is still pending. */
 int64_t dir_times_effective(struct fs *fs, struct slice directory, int64_t known_ns);
 /* Returns the directory's stored mtime `known_ns`, adjusted for a pending local update, unless
  * another mount has set the mtime since the last local change. */
@@ -508,9 +539,9 @@ int64_t dir_times_effective_mtime(struct fs *fs, struct slice directory, int64_t
  * explicitly. Calls `done` when no put of the times is in flight, possibly synchronously. */
 void dir_times_discard(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                        void *arg);
-/* Restarts the delay of the pending update of times, whose put would conflict with the directory's
- * removal. Calls `done` when no put is in flight. If the directory stays, dir_times_put_now() ends
- * the delay. */
+/* Before an rmdir, postpones the pending put of the directory's times, which would conflict with
+ * the removal. Calls `done` when no put is in flight. If the directory stays, dir_times_put_now()
+ * ends the delay. */
 void dir_times_postpone(struct fs *fs, struct slice directory, void (*done)(void *arg, int error),
                         void *arg);
 void dir_times_put_now(struct fs *fs, struct slice directory);
@@ -541,10 +572,11 @@ struct toystore_attributes fresh_attributes(struct inode *parent, mode_t mode,
 struct firm;
 void unsynced_note(struct fs *fs, struct slice key);
 void unsynced_add(struct fs *fs, struct slice directory, struct firm *sync_set);
-/* Forgets the version of the recently put name `key`, whose loss has been reported, so that it does
- * not fail the next fsync of its directory too. */
+/* After the loss of the unsynced entry `key` was reported, forgets its version, so that the loss
+ * does not also fail the next fsync of its directory. */
 void unsynced_lost(struct fs *fs, struct slice key);
-/* Forgets the directory's names that were put before `asked_ns`, which are now durable. */
+/* After an fsync of the directory that began at `asked_ns`, drops the names that were put earlier
+ * from the list of unsynced names. */
 void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns);
 void unsynced_free(struct fs *fs);
 
@@ -564,9 +596,11 @@ struct dir;
 
 /* The evidence that a handle is a shell redirection; see inodes/application_compat.h. */
 struct redirection_signs {
-    uint64_t program;     /* hash of the opener's program name; 0: unknown, or not needed */
-    bool only_inheritors; /* true if every close before the first write came from another thread */
-    /* true if a redirection is assumed, because the first writer could not be inspected */
+    uint64_t program; /* hash of the opener's program name; 0: unknown, or not needed */
+    /* true if no close before the first write came from the thread that opened the file */
+    bool only_inheritors;
+    /* true if the handle is assumed to be a shell redirection, because the first writer could not
+     * be inspected */
     bool is_assumed;
     uint64_t start, end; /* byte range of the handle's latest write */
 };
@@ -580,7 +614,7 @@ struct handle {
     bool redirection;
     struct redirection_signs signs;
     bool written, flushed, made, truncates, direct;
-    /* true if no program has yet got the result of publishing the handle's changes */
+    /* true if no program has yet learned whether the handle's changes were stored */
     bool unconfirmed;
     /* true if a change of attributes by the opener has returned before its publication */
     bool has_deferred;
@@ -592,17 +626,18 @@ struct handle {
     uint32_t writer;  /* the thread that wrote first; 0: unknown */
     uint32_t process; /* id of the process that opened the file; 0: unknown */
     bool traced;      /* true once the opener's process id has been looked up */
-    /* sequence number of this handle's truncation among the file's logged changes */
+    /* sequence number of this handle's O_TRUNC truncation in the file's change log */
     uint64_t truncated;
     /* number of the file's failed publications that were reported to this handle */
     uint64_t failures_told;
-    /* error of an earlier failure that a write has reported; fsync and close report it too */
+    /* errno of a background failure that a write has already returned; fsync and close report it
+     * too */
     int owed;
     uint64_t read_next; /* offset of the next sequential read */
     /* the handle's latest append, while it has no reply yet (requests/write.c) */
     struct writing *last_append;
     struct window read_window;
-    char *text; /* the text of a control file */
+    char *text; /* the contents of an open virtual file below .toystore, such as a report */
     struct dir *dir;
 };
 
@@ -614,7 +649,8 @@ struct handle *handle_new(struct inode *inode, int flags);
 /* Returns the handle with this id; NULL if it has been closed. */
 struct handle *handle_get(const struct fs *fs, uint64_t id);
 
-/* Adds `count` (+1 or -1) to the inode's counts of handles that use the page cache. */
+/* Adds `count` (+1 or -1) to the inode's `paged_opens` and `mappers`, as far as the handle uses the
+ * page cache and allows a writable mapping. */
 void handle_count_paged(const struct handle *handle, int count);
 
 void handle_free(struct fs *fs, struct handle *handle);
@@ -623,8 +659,9 @@ static inline bool handle_writable(const struct handle *handle)
     return (handle->flags & O_ACCMODE) != O_RDONLY;
 }
 /* Returns the result of an operation on the handle: `error`, or else a background failure that was
- * not yet reported to it. A handle that has neither written nor deferred a change gets one only if
- * `whole` is set, as for fsync, which covers the whole file. `handle` may be NULL. */
+ * not yet reported to it. A handle that has neither written nor deferred a change gets such a
+ * failure only if `whole` is set, as for fsync, which covers the whole file. `handle` may be
+ * NULL. */
 int handle_result(const struct handle *handle, int error, bool whole);
 /* Returns the error with which a new operation on the handle must fail, or 0: -EIO after a lost
  * lock, or else a background failure, as handle_result() does. If a chunk could not be stored, this
@@ -639,8 +676,8 @@ int handle_mark_reported(struct handle *handle, int error);
  * has been closed. Otherwise returns NULL. */
 struct handle *handle_of_creator(const struct inode *inode, uint32_t thread);
 
-/* Arranges that a loss of the handle's changes is reported, now or when it happens, if no program
- * has got the result of their publication. Call it when the handle ends. */
+/* Call when the handle is closed. If no program has learned whether its changes were stored, makes
+ * sure that their loss is reported (content_report_loss()), now or when it happens. */
 void handle_leave_changes(struct handle *handle);
 
 /* Returns true if the handle's FLUSH or RELEASE must publish the file's content. */

@@ -6,7 +6,8 @@
 #include "fs/core/inodes/inode.h"
 #include "fs/core/store/handover_serialization.h"
 
-/* Saves or restores the copies of an open file's cached pages. No invalidation may be running. */
+/* For a handover to a new process, saves or restores the copies of an open file's kernel pages
+ * (mmap_writeback_diff.c). No invalidation may be running. */
 void page_diff_state(struct state_io *io, struct inode *inode);
 /* Saves or restores the names that an fsync of their directory must still sync
  * (unsynced_entries.c). */

@@ -24,14 +24,15 @@ enum directory_snapshots transient_setting(const struct inode *directory);
 /* Returns the change that stores a directory's snapshot setting, which must not be
  * SNAPSHOTS_ALWAYS_ON. */
 struct change transient_change(enum directory_snapshots setting);
-/* Returns true if this extended attribute has no effect on a directory that is empty. */
+/* Returns true if this extended attribute is the snapshot setting SNAPSHOTS_ON_AGAIN, which has no
+ * effect on an empty directory. */
 bool transient_is_default(struct slice name, struct slice value);
 
 /* Returns true if automatic snapshots omit the regular files that are created in the directory
  * now. */
 bool transient_applies(const struct inode *directory);
-/* Passes the directory's snapshot setting on to the FILEID or the extended attributes of a new
- * entry. */
+/* Makes a new entry inherit the directory's exclusion from automatic snapshots: a file through its
+ * FILEID, a subdirectory through its extended attributes. */
 void transient_inherit(const struct inode *directory, struct toystore_attributes *attributes,
                        struct blob **xattrs);
 

@@ -9,9 +9,10 @@
 
 #include "fs/core/inodes/inode.h"
 
-/* Updates `is_in_trash` and `removed` of the directory. Returns false if the cached entries
- * suffice. Otherwise returns true, and calls `go` with 0, possibly before returning. An ancestor
- * that cannot be read counts as it was last seen, so that writes go on without a quorum. */
+/* Checks whether the directory is in a removed tree, and updates its `is_in_trash` and `removed`.
+ * Returns false if the cached entries suffice. Otherwise returns true, and calls `go` with 0,
+ * possibly before returning. An ancestor that cannot be read counts as it was last seen, so that
+ * writes go on without a quorum. */
 bool trash_check_wait(struct inode *directory, waitq_fn *go, void *arg);
 
 #endif

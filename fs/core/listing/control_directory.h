@@ -4,7 +4,8 @@
 
 #include "fs/core/listing/readdir.h"
 
-/* Returns a reference to the control inode at `key`, creating the inode if needed. */
+/* Returns a reference to the inode of the virtual file or directory at `key`, in .toystore,
+ * creating the inode if needed. */
 struct inode *control_make(struct fs *fs, struct slice key, enum control control, mode_t mode);
 struct inode *control_lookup(struct fs *fs, struct inode *parent, const char *name);
 /* Returns a reference to the directory below .toystore/conflicts that lists the names below `path`,

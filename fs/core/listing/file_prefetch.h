@@ -13,9 +13,11 @@ enum {
     FILE_PREFETCH_DIRECTORIES_MAX = 32
 };
 
-/* Remembers the regular files of a page that an open directory has just listed. */
+/* Remembers the regular files in the listing page that an open directory has just read, to prefetch
+ * them if they are opened in order. */
 void file_prefetch_note_page(const struct dir *page);
-/* Notes that a program opens `inode` for reading, and may request the files after it. */
+/* Records that a program opens `inode` for reading. If it is opening a listed directory's files in
+ * order, prefetches the next ones. */
 void file_prefetch_note_open(const struct inode *inode);
 void file_prefetch_free(struct fs *fs);
 

@@ -25,11 +25,11 @@ uint64_t fs_snapshot_time(struct fs *fs, uint64_t node);
  * which is valid until then. */
 struct slice fs_snapshot_enter(struct fs *fs, uint64_t node);
 void fs_snapshot_leave(struct fs *fs, uint64_t node);
-/* Marks an entered snapshot's node as removed, because the snapshot is gone. No lookup returns this
- * node again. */
+/* Marks a snapshot's directory `node`, held by fs_snapshot_enter(), as removed, because the
+ * snapshot is gone. No lookup returns this node again. */
 void fs_snapshot_expired(struct fs *fs, uint64_t node);
-/* Asks the kernel to drop the dentry of an entered snapshot's node, and all unused dentries below
- * it. */
+/* Asks the kernel to drop the dentry of a snapshot's directory `node`, held by fs_snapshot_enter(),
+ * and all unused dentries below it. */
 void fs_snapshot_evict(struct fs *fs, uint64_t node);
 
 #endif

@@ -11,7 +11,8 @@ void handle_free_dir(struct handle *handle);
 struct dir_entry {
     char *name;
     uint64_t cookie;
-    /* the entry's version and attributes from the listing, without value and `extra` */
+    /* the entry's version and attributes from the listing, without its value, rename metadata and
+     * extended attributes */
     struct seen seen;
     bool siblings; /* true if the name has conflicting versions */
 };
@@ -26,11 +27,11 @@ struct dir {
     uint32_t pid; /* id of the thread that opened the directory */
     struct dir_entry *entries;
     size_t count, last_found;
-    size_t ahead; /* file records were prefetched up to this index */
+    size_t ahead; /* index in `entries` up to which the file records have been prefetched */
     /* cookie after which the cached listing begins, and when that listing was answered */
     uint64_t after, at_ns;
     bool valid, more;
-    bool cut; /* true if the last readdir reply had only a few entries, although more would fit */
+    bool cut;    /* true if the last readdir reply was deliberately ended after TOLD_MAX entries */
     bool looked; /* true if the reader has looked up a name in the directory */
 };
 

@@ -11,19 +11,21 @@
 #include "fs/core/locks/locks.h"
 #include "fs/core/store/handover_serialization.h"
 
-/* Starts rewriting this mount's lock records for `mode`. LOCKS_PARKED moves the locks to the
- * session `placeholder` for a handover, and requires LOCKS_LISTED and locks_are_settled(). */
+/* Starts rewriting this mount's entries in all lock records for `mode`. LOCKS_PARKED moves the
+ * locks to the session `placeholder`, which outlives this process, and requires the mode
+ * LOCKS_LISTED and locks_are_settled(). */
 void locks_set_mode(struct fs *fs, enum locks_mode mode, struct toystore_op placeholder);
 /* Returns true if all lock records match the last locks_set_mode(), and no request is pending. */
 bool locks_are_settled(const struct fs *fs);
 /* Returns true if a lock record is being read or written. */
 bool locks_are_busy(const struct fs *fs);
 bool locks_are_held(const struct fs *fs);
-/* Returns the number of requests that wait for a lock record to change, and end only then. */
+/* Returns the number of watch requests in flight, which end only when their lock record changes. */
 size_t locks_watch_count(const struct fs *fs);
 
-/* Saves or restores an inode's locks for a handover, after content_state(). Restored locks stay
- * under the placeholder session until locks_set_mode() with LOCKS_SERVING. */
+/* Saves or restores an inode's locks for a handover to a new process, after content_state().
+ * Restored locks stay under the handover's temporary session until locks_set_mode() with
+ * LOCKS_SERVING. */
 void locks_state(struct state_io *io, struct inode *inode);
 
 #endif

@@ -29,7 +29,8 @@ enum locks_mode {
 
 struct locks {
     enum locks_mode mode;
-    /* the session that owns this mount's locks in the mode LOCKS_PARKED */
+    /* temporary session that owns this mount's locks while the mount passes to a new process
+     * (LOCKS_PARKED) */
     struct toystore_op placeholder;
     struct list files;  /* files that are locked, or were recently */
     struct map peers;   /* mounts found in lock records, by session (session_state.c) */

@@ -56,7 +56,8 @@ struct lock_request {
 
 /* The lock history that an inode keeps after its `struct file_locks` is freed. */
 struct lock_hints {
-    bool foreseen; /* true if the last read of the lock record found the expected version */
+    /* true if the last read found the lock record unchanged, so the next read may be skipped */
+    bool foreseen;
     /* number of further delegations to return right after the unlock, because of contention */
     uint8_t brief_takes;
 };
@@ -105,7 +106,9 @@ struct file_locks {
     bool single_mount; /* true if only one mount at a time may lock the file */
     bool unmounting;   /* true while all locks are being released for an unmount */
 
-    /* Local locks and requests. */
+    /* ---- local locks and requests ---- */
+
+    /* the locks that this mount's processes hold on the file */
     struct lock_table held;
     struct list queue;     /* pending lock requests, oldest first */
     unsigned replying;     /* replies in progress, which keep this struct alive */
@@ -113,40 +116,52 @@ struct file_locks {
     uint64_t used_ns, yields_until_ns;
     uint64_t timer, timer_ns;
 
-    /* The lock record. */
+    /* ---- the lock record ---- */
+
+    /* the rights that the lock record grants to this mount */
     enum lock_ownership ownership;
     enum lock_entries_state entries_state;
     enum lock_others_state others_state;
     enum lock_watch_state watch;
-    struct toystore_op record_op;   /* version of the lock record; none: there is no record */
-    struct lock_record others;      /* the lock record's entries of other live mounts */
-    struct blob *own;               /* the lock record's entries of this mount, encoded */
-    struct toystore_op session;     /* the session under which this mount's entries are stored */
-    struct toystore_op put_session; /* the session of the last put, which may have been applied */
-    /* true if an earlier put of the lock record may still apply; until a later one succeeds */
+    struct toystore_op record_op; /* version of the lock record; none: there is no record */
+    struct lock_record others;    /* the lock record's entries of other live mounts */
+    struct blob *own;             /* the lock record's entries of this mount, encoded */
+    /* the session under which the lock record lists this mount's locks */
+    struct toystore_op session;
+    /* session of the last put of the lock record, which may have been applied */
+    struct toystore_op put_session;
+    /* true if an earlier put of the lock record may still apply; cleared when a later one
+     * succeeds */
     bool put_in_doubt;
-    /* the placeholder session that last held this mount's entries during a handover */
+    /* the temporary session that last held this mount's locks while the mount passed to a new
+     * process */
     struct toystore_op placeholder;
-    /* true if this mount's entries are, or may be, still under the placeholder session */
+    /* true if the lock record may still list this mount's locks under the temporary session of a
+     * handover to a new process */
     bool is_parked;
-    /* start times of the last successful request, and of the last request, for the record */
+    /* when the last successful store request for the lock record began, and the last one of all */
     uint64_t contact_ns, request_ns;
     uint64_t watched_ns;
 
-    /* The delegation. */
+    /* ---- the delegation ---- */
+
     unsigned delegations; /* number of times that this mount has taken the file's delegation */
     /* processes whose writeback of mapped pages is deferred (locks_defer_writeback()) */
     uint32_t deferred[LOCK_DEFERRED_MAX];
     size_t deferred_count;
     /* Processes whose open files were revalidated since the delegation was taken. */
     uint32_t revalidated[LOCK_REVALIDATED_MAX];
-    /* processes added to `revalidated`; if that overflows, it is used as a ring */
+    /* number of processes added to `revalidated`, which is used as a ring once it is full */
     size_t revalidated_count;
 
-    /* The current pass (locks/request_state_machine.c), and the state that will follow it. */
+    /* ---- the current pass, and the state that will follow it ---- */
+
+    /* step of the current pass, which decides the queued lock requests
+     * (locks/request_state_machine.c) */
     uint8_t state;
     bool rerun; /* true if new work arrived during the current pass over the requests */
-    /* true if the last get or put of the lock record had the deadline LOCK_RELEASE_MS */
+    /* true if the last get or put of the lock record had the short deadline for releases
+     * (LOCK_RELEASE_MS) */
     bool has_brief_deadline;
     unsigned conflicts;
     struct lock_table next;
@@ -161,7 +176,8 @@ static inline bool lock_is_delegated(const struct file_locks *locked)
     return locked->ownership >= OWNS_DELEGATION;
 }
 
-/* Returns true if this mount's entries in the record do not match the mode of its locks. */
+/* Returns true if this mount's entries in the lock record must be rewritten, because a handover to
+ * a new process has changed fs->locks->mode. */
 static inline bool lock_needs_rewrite(const struct file_locks *locked)
 {
     enum locks_mode mode = locked->fs->locks->mode;
@@ -179,8 +195,8 @@ static inline bool lock_time_elapsed(const struct file_locks *locked, uint64_t s
 /* Starts a pass, which decides and answers the file's queued lock requests, if there is work.
  * Otherwise arms the timer and the watch of the lock record, or frees `locked` if it is unused. */
 void lock_pass_run(struct file_locks *locked);
-/* Starts a pass like lock_pass_run(), but without reading the lock record, which has just been
- * loaded. */
+/* Starts deciding the queued lock requests like lock_pass_run(), but without reading the lock
+ * record, which has just been loaded. */
 void lock_pass_run_loaded(struct file_locks *locked);
 void lock_pass_schedule(struct file_locks *locked, uint64_t ms);
 bool lock_pass_active(const struct file_locks *locked);
@@ -192,7 +208,7 @@ bool lock_returns_early(const struct file_locks *locked);
 /* Returns the inode's lock state, and creates it if there is none. */
 struct file_locks *file_locks_of(struct inode *inode);
 void file_locks_free(struct file_locks *locked);
-/* Removes the requests that have a verdict from the queue, and answers them. */
+/* Removes the lock requests that were granted or have failed from the queue, and answers them. */
 void locks_reply_to_decided(struct file_locks *locked);
 /* Queues the request and takes ownership of it. It is answered once, possibly before this
  * returns. */
@@ -205,16 +221,17 @@ void locks_interrupt(struct file_locks *locked, struct lock_request *request);
  * table in locked->next. */
 void lock_decide(struct file_locks *locked);
 /* Decides the queued requests while the lock record is unavailable: unlocks, closes and downgrades
- * succeed, and all other requests get `error`. After a brief deadline, they wait for the next pass
- * instead. */
+ * succeed, and all other requests get `error`. If the record's request had only the short deadline
+ * LOCK_RELEASE_MS, those others keep waiting instead. */
 void lock_release(struct file_locks *locked, int error);
 
 /* ---- locks/record.c ---- */
 /* Reads the lock record, stores other mounts' entries in locked->others, and calls `done`. */
 void lock_read(struct file_locks *locked, void (*done)(struct file_locks *locked, int error));
-/* Writes locked->next to the record, unless the record already matches. May call `done` before
- * returning. -EAGAIN: the record must be read, because another mount changed it first, or because
- * the read was skipped and there is no put to check the guess. */
+/* Writes the newly decided locks (locked->next) to the lock record, unless it already has them. May
+ * call `done` before returning. -EAGAIN: the record must be read, because another mount changed it
+ * first, or because it was assumed to be unchanged and no conditional put is needed that would
+ * verify that. */
 void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locked, int error));
 /* Watches the lock record, and reconsiders the file's queued lock requests when it changes. */
 void lock_watch(struct file_locks *locked);

@@ -35,12 +35,13 @@ struct census_wait {
 };
 
 struct open_census *open_census_new(const struct store_face *face);
-/* Frees the census. Call this when the store answers no more requests. Accepts NULL. */
+/* Frees the reader of the cluster's open files. Call this when the store answers no more requests.
+ * Accepts NULL. */
 void open_census_free(struct open_census *census);
 
-/* Starts a read of the cluster's open files that covers the garbage made up to the monotonic time
- * `made_ns`; 0 needs no grace period. Calls wait->done once from the event loop, unless
- * census_cancel() comes first. */
+/* Starts a read of the cluster's open files that is late enough to decide whether chunks that
+ * became unused up to the monotonic time `made_ns` may be deleted; with 0, there is no grace
+ * period. Calls wait->done once from the event loop, unless census_cancel() comes first. */
 void census_ask(struct open_census *census, struct census_wait *wait, uint64_t made_ns);
 static inline bool census_is_awaited(const struct census_wait *wait)
 {

@@ -7,7 +7,8 @@
 
 #include "rules/open_files.h"
 
-/* Builds a put of a record below KEY_RECLAIM. An empty `value` deletes a list. */
+/* Builds a put of a garbage collection record below KEY_RECLAIM, such as a list of open files or of
+ * garbage. An empty `value` deletes the record. */
 static inline struct toystore_request reclaim_put_of(struct toystore_bytes key, struct slice value)
 {
     return (struct toystore_request){.type = TOYSTORE_PUT,

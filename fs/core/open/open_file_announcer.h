@@ -25,12 +25,13 @@ struct announcement {
     struct toystore_op file;
     struct toystore_op session; /* this process's session when the file was opened */
     uint32_t version;    /* content version of the file that is open, as in struct open_item */
-    uint64_t version_ns; /* when `version` last changed */
-    /* in the announcer's schedule while the file's list entry is missing or may be outdated */
+    uint64_t version_ns; /* when the open file's content version last changed */
+    /* node in the announcer's heap of due updates, while the stored list of open files lacks this
+     * file or may be outdated */
     struct heap_node due;
     /* the list of open files that has this file's entry; NULL: no entry yet */
     struct own_list *list;
-    struct list link; /* link in `list` */
+    struct list link; /* link among the announcements of one stored list of open files (`list`) */
     uint32_t listed_version;
 };
 
@@ -39,7 +40,8 @@ struct announcer *announcer_new(const struct store_face *face);
  * ended afterwards. */
 void announcer_free(struct announcer *announcer);
 
-/* Notes that `file` is open with `version`. Call it again whenever that may have changed. */
+/* Schedules the announcement to the cluster that `file` is open with the content version `version`.
+ * Call it again whenever that may have changed. */
 void announce(struct announcer *announcer, struct announcement *announcement,
               const struct toystore_op *file, uint32_t version);
 void announcement_end(struct announcement *announcement);
@@ -51,8 +53,8 @@ void announcer_park(struct announcer *announcer, struct toystore_op placeholder)
 /* Returns true until announcer_park() has stored its lists of open files. */
 bool announcer_is_parking(const struct announcer *announcer);
 void announcer_state(struct state_io *io, struct announcer *announcer);
-/* After a handover, announces the files of announcer_park() under this process's session, if there
- * are any. */
+/* After a handover of the mount, announces under this process's session any open files that
+ * announcer_park() has moved to a temporary one. */
 void announcer_resume(struct announcer *announcer);
 
 #endif

@@ -11,8 +11,8 @@ struct list_reader {
     const struct store_face *face;
     const char *prefix;
     void (*on_list)(struct list_reader *reader, struct op_id id, struct toystore_op version);
-    /* Called once, possibly before list_reader_start() returns. After 0, every list that existed
-     * throughout the listing was reported. */
+    /* Called once, possibly before list_reader_start() returns. If `error` is 0, `on_list` has
+     * received every stored list that existed throughout the scan. */
     void (*done)(struct list_reader *reader, int error);
 };
 

@@ -44,7 +44,8 @@ bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg);
 /* Returns the error of the last read of the list of quotas, or 0. */
 int quotas_list_error(const struct fs *fs);
 
-/* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
+/* Marks the cached list of quotas and all usage figures as outdated, so that the next quotas_wait()
+ * reads them again. */
 void quotas_expire(struct fs *fs);
 
 /* Accounts for an entry with `bytes` stored bytes that was created (`count` 1) or removed (-1). */
@@ -56,8 +57,9 @@ void quotas_count_link(const struct inode *inode, struct slice key, int count, u
  * a recount must decide. Leaves out the quotas that also cover `other`, unless that is NULL. */
 void quotas_count_unsure(struct fs *fs, struct slice directory, const struct slice *other,
                          int count, uint64_t bytes);
-/* Prepares a change of `range` in a large file, whose effect on the stored size a quota must know
- * exactly. If that needs pages, returns true and calls `go` as content_fetch_pages() does. */
+/* Call before changing `range` of a large file: a quota needs the exact effect on the stored size.
+ * If extent pages must be fetched for that, returns true and calls `go` as content_fetch_pages()
+ * does. */
 bool quotas_wait_for_pages(struct content *content, struct file_range range,
                            struct content_access *access, waitq_fn *go, void *arg);
 /* Accounts for a change in the content's stored size, which was `before` bytes. */
@@ -77,19 +79,21 @@ bool quotas_wait_for_moved_trees(struct fs *fs, waitq_fn *go, void *arg);
 void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
                               void (*go)(void *arg), void *arg);
 
-/* Lets the checks of this file system disregard `files` files and `bytes` bytes in `directory`,
- * without reporting them as removed. Replaces any earlier discount. */
+/* Lets the quota checks of this file system disregard `files` files and `bytes` bytes in
+ * `directory`, without reporting them as removed. Replaces any earlier discount. */
 void quotas_discount(struct fs *fs, struct slice directory, unsigned files, uint64_t bytes);
-/* Ends quotas_discount(), if any. With `freed`, accounts for the discounted usage as removed: at
- * most one file. */
+/* Makes quota checks count the usage again that quotas_discount() has excluded, if any. With
+ * `freed`, accounts for that usage (at most one file) as removed. */
 void quotas_discount_end(struct fs *fs, bool freed);
 
 /* Stops reporting this file system's usage changes, while it builds a private tree for `directory`
  * that no recount would find. Its quota checks treat the changes as made in `directory`. */
 void quotas_hold(struct fs *fs, struct slice directory);
-/* Ends quotas_hold(), if any, and returns the held usage changes, which no quota has counted. */
+/* Resumes the usage reports that quotas_hold() has stopped, if it has. Returns the usage changes
+ * since then, which no quota has counted. */
 struct quota_report quotas_end_hold(struct fs *fs);
-/* Accounts for a tree whose `size` is from quotas_end_hold(). `count` is 1 or -1. */
+/* Adds (`count` 1) or subtracts (-1) the usage `size` of a whole tree, as from quotas_end_hold(),
+ * in the quotas on and above `directory`. */
 void quotas_count_tree(struct fs *fs, struct slice directory, int count,
                        const struct quota_report *size);
 /* Returns -EDQUOT if a quota on or above the directory is exceeded, not just used up; otherwise 0.

@@ -35,19 +35,24 @@ struct quotas {
     uint64_t looked_ns;   /* when the list of quotas was last read; 0: never */
     int list_error;       /* negative errno of the last read of the list of quotas, or 0 */
     struct waitq waiting; /* callers that wait for the list of quotas to be read */
-    /* Usage changes for quotas that the next list may add: key prefix -> struct quota_report, for
-     * each directory above a change that was made while the list was outdated. For other changes,
-     * `unlisted_us` keeps only the time. */
+    /* Usage changes for quotas that the next read of the list of quotas may reveal: key prefix ->
+     * struct quota_report, for each directory above a change that was made while the list was
+     * outdated. For other changes, `unlisted_us` keeps only the time. */
     struct map unlisted;
     uint64_t unlisted_us;
     /* number of moved trees whose measurement a rename waits for (tree_moves.c) */
     unsigned measuring;
     struct waitq measured;
     uint64_t timer;
-    struct blob *discounted; /* key prefix of the directory passed to quotas_discount(), or NULL */
+    /* key prefix of the directory in which quota checks disregard some usage (quotas_discount()),
+     * or NULL */
+    struct blob *discounted;
     uint64_t discount[QUOTA_KINDS];
-    struct blob *held_for;    /* key prefix of the directory passed to quotas_hold(), or NULL */
-    struct quota_report held; /* usage changes that are unreported since quotas_hold() */
+    /* key prefix of the directory for which a private tree is being built (quotas_hold()), or
+     * NULL */
+    struct blob *held_for;
+    /* usage changes of the private tree that is being built, which are not reported */
+    struct quota_report held;
 };
 
 /* The quotas that apply to one directory. */
@@ -73,8 +78,8 @@ struct quota *quotas_find(const struct quotas *quotas, const struct toystore_op 
 void quotas_read_list(struct fs *fs);
 /* Rereads the list of quotas in the background if it is outdated. */
 void quotas_refresh_list(struct fs *fs);
-/* Accounts for a change in the quotas on and above `directory`, known or not. Leaves out those that
- * also cover `other`, unless that is NULL. */
+/* Accounts for a usage change in the quotas on and above `directory`, including quotas that this
+ * mount has not read yet. Leaves out those that also cover `other`, unless that is NULL. */
 void quotas_account(struct fs *fs, struct slice directory, const struct slice *other,
                     struct quota_report change);
 void quotas_free_list(struct quotas *quotas);

@@ -10,7 +10,8 @@
 /* One of the two names of a committed rename, until its intent record is replaced. */
 struct finishing {
     struct committed_name name;
-    /* the rename that owns this name, and the later one that takes it over */
+    /* the committed rename whose intent record is at this name, and a later rename that will put
+     * its own intent record there */
     struct rename_steps *of, *next;
 };
 
@@ -30,10 +31,12 @@ struct rename_steps {
     struct rename_lock **turn, *taken;
     struct firm_hold hold;
     struct finishing new_name, old_name;
-    /* length of the chain of renames, up to this one, that each took a name over from an unfinished
-     * one */
+    /* number of consecutive renames, up to this one, that each reused a name before the previous
+     * rename's intent record there was cleaned up */
     unsigned taken_over;
-    unsigned listed; /* how many of the two exchanged entries have had their link confirmed */
+    /* how many of the two final entries (0 to 2) are past their links_confirm(), which only entries
+     * with a file record need */
+    unsigned listed;
     int error;
     void (*done)(void *arg, int error);
     void *arg;
@@ -45,9 +48,9 @@ static inline bool moves_one_directory(const struct rename_steps *moving)
 }
 
 /* ---- rename/intent_steps.c ---- */
-/* These put the intent records of a rename. step_begin() puts the one at the old name (step 1),
- * conditional on `source`. step_put() puts the claim at the new name (step 2, MOVING_CLAIM),
- * conditional on `target`, or the commit at the old name (step 3, MOVING_DONE). */
+/* step_begin() puts a rename's intent record at the old name (step 1), conditional on
+ * moving->source. step_put() puts the intent record at the new name (step 2, MOVING_CLAIM),
+ * conditional on moving->target, or the commit at the old name (step 3, MOVING_DONE). */
 void step_begin(struct rename_steps *moving, toystore_done_fn *done, void *arg);
 void step_put(struct rename_steps *moving, enum moving_state state, toystore_done_fn *done,
               void *arg);
@@ -59,8 +62,9 @@ void step_end(struct rename_steps *moving, int error);
  * `done` is the version that the commit has put. */
 void finish_begin(struct rename_steps *moving, const struct toystore_op *done);
 /* Tries to take `key` over from an earlier, committed rename of this mount that will leave `wanted`
- * there. Returns true on success. That rename then puts this one's step 1 (if `wanted` is `moved`)
- * or step 2 (`over`) in place of its own step. */
+ * there. Returns true on success. Instead of its final entry, the earlier rename then puts this
+ * rename's intent record at `key`: that of the old name if `wanted` is moving->moved, or that of
+ * the new name if it is moving->over. */
 bool finish_take_over(struct rename_steps *moving, struct slice key,
                       const struct saved_entry *wanted);
 

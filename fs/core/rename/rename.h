@@ -40,8 +40,8 @@ struct rename_lock;
 void rename_lock_acquire(struct fs *fs,
                          void (*done)(void *arg, int error, struct rename_lock *turn), void *arg);
 void rename_lock_release(struct rename_lock *turn);
-/* Returns the session that holds the lock. Puts under the lock must be tied to it, because another
- * mount may get the lock once that session has ended. */
+/* Returns the session that holds the lock. Puts under the lock must be conditional on that session,
+ * because another mount may get the lock once that session has ended. */
 struct toystore_op rename_lock_session(const struct rename_lock *turn);
 
 /* ---- rename/intent_steps.c ---- */

@@ -11,14 +11,15 @@ struct leftover_sweep {
     struct leftovers leftovers;
     struct fs *fs;
     uint64_t timer;
-    unsigned reads; /* number of the sweep's reads in flight */
-    /* How long a name must still refer to its file before its removal counts as failed. A sweep
-     * that makes only one attempt sets it to 0. */
+    unsigned reads; /* number of store reads in flight for the retried cleanups */
+    /* How long a name whose unlink had an unknown outcome must still refer to its file before the
+     * unlink counts as failed. 0 if the cleanups get only one attempt. */
     unsigned still_named_ms;
 };
 
 void leftover_sweep_init(struct leftover_sweep *sweep, struct store_face face);
-/* Frees the sweep and its pending cleanups. Call it when the store answers no more requests. */
+/* Frees the retry state and the pending cleanups. Call it when the store answers no more
+ * requests. */
 void leftover_sweep_destroy(struct leftover_sweep *sweep);
 
 /* Tries every pending cleanup now, whether it is due or not. */

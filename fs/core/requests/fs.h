@@ -11,7 +11,8 @@
 /* Creates a file system. May run on any thread, so it must neither set a timer nor submit a
  * request. */
 struct fs *fs_new(const struct fs_config *config);
-/* Starts the background work of an export. Call it once, on the store's thread. */
+/* Starts the background scan for stale NFS handle records of an exported mount. Call it once, on
+ * the store's thread. */
 void fs_start(struct fs *fs);
 /* Publishes the changes of all handles. Calls `done` when that has succeeded or failed, and the
  * background work (directory times, locks, deletion of replaced data) has ended too. A file system
@@ -48,8 +49,8 @@ void fs_forget(struct fs *fs, uint64_t node, uint64_t count);
 /* Reports that the kernel did not get the answer to a change of the node's data or size, so that
  * its pages and attributes may differ from the file. */
 void fs_change_unacknowledged(struct fs *fs, uint64_t node);
-/* These look up "." and ".." of a node from an NFS file handle, which the kernel may have
- * forgotten. -ESTALE: the file no longer exists, or never had a handle record. */
+/* Looks up "." of a node from an NFS file handle, which the kernel may have forgotten; the next
+ * function looks up "..". -ESTALE: the file no longer exists, or never had a handle record. */
 void fs_lookup_node(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 void fs_lookup_parent(struct fs *fs, uint64_t node, fs_done_fn *done, void *arg);
 /* Stores the NFS handle record of `node`, if needed. With config.exports, call this before
@@ -67,8 +68,8 @@ uint64_t fs_inode_number(struct fs *fs, uint64_t node);
  * key prefix if an ancestor is unknown. It is empty for the root or an unknown node. */
 struct buf;
 void fs_node_path(struct fs *fs, uint64_t node, struct buf *out);
-/* Returns the time of the last progress of an upload, sync or page job of the open file `node`, or
- * 0 (chunks_note_progress()). */
+/* Returns the time of the last progress of an upload, sync, or read or rewrite of extent pages for
+ * the open file `node`, or 0 (chunks_note_progress()). */
 uint64_t fs_progress_ns(struct fs *fs, uint64_t node);
 /* Replies with the attributes of `node`, revalidated if the cached ones are too old. `handle` is 0
  * if there is none. */

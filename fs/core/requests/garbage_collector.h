@@ -10,15 +10,17 @@ struct session;
 
 /* Queries of the gossip state of the node that runs the garbage collector. */
 struct collector_node {
-    /* returns true if this node is the first of the live storage nodes */
+    /* returns true if this node is the first of the live storage nodes, which runs the
+     * collection */
     bool (*is_first)(void *arg);
     /* returns true if a member that is not known to be dead has the session */
     bool (*is_alive)(void *arg, const struct session *session);
     void *arg;
 };
 
-/* Creates a garbage collector. `face` must have a census of open files. The collector starts
- * nothing while face->leftovers shows that the process is about to end. */
+/* Creates a garbage collector. `face` must have a reader of the cluster's open files
+ * (face->census). The collector starts nothing while face->leftovers shows that the process is
+ * about to end. */
 struct garbage_collector *garbage_collector_new(const struct store_face *face,
                                                 struct collector_node node);
 /* Frees the collector. Call this when the store answers no more requests, and before

@@ -14,7 +14,8 @@ struct kept_garbage {
 };
 
 struct garbage_pass {
-    /* Set by the caller, who zeroes the rest before the first pass. */
+    /* The file system that sends the pass's requests. The caller sets it and the next three
+     * members, and zeroes the rest before the first pass. */
     struct fs *fs;
     const struct open_census *census;
     struct op_id id;
@@ -26,7 +27,8 @@ struct garbage_pass {
     struct kept_garbage *kept;
     size_t kept_count;
 
-    /* During a pass. */
+    /* Version of the stored garbage list that the pass has read. This and the later members are
+     * valid only during a pass. */
     struct toystore_op version;
     struct blob *value;
     struct pass_item *items;
@@ -34,8 +36,8 @@ struct garbage_pass {
     int error;
 };
 
-/* Starts deleting the unneeded garbage in the list pass->id. An earlier read of the open files must
- * have covered that garbage (census_covers()). */
+/* Starts deleting the unneeded garbage in the list pass->id. The last read of the cluster's open
+ * files must be late enough to decide on that garbage (census_covers()). */
 void garbage_pass_start(struct garbage_pass *pass);
 void garbage_pass_free(struct garbage_pass *pass);
 

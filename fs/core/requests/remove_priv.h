@@ -8,7 +8,8 @@
 
 struct name_removal {
     struct fs *fs;
-    /* true if the file had no other name when it was read, but its record lists one */
+    /* true if the file had one link when its entry was read, but its file record then listed
+     * another */
     bool seemed_last;
     struct slice key; /* key of the directory entry to delete; owned */
     struct seen seen; /* the entry to delete */
@@ -16,7 +17,7 @@ struct name_removal {
     struct inode *inode;
     /* delete the name only if the file has this version; none: any version */
     struct toystore_op only_version;
-    bool seals; /* true to seal the file record against writes before the delete (links_seal()) */
+    bool seals; /* true to block writes to the file record before the delete (links_seal()) */
     struct links_version record; /* unlink: the file record that links_prepare_unlink() has read */
     unsigned tries;
     const char *mark; /* rmdir: the directory must have this extended attribute; NULL: none */
@@ -35,7 +36,7 @@ void name_removal_end(struct name_removal *removal, int error);
 struct name_removal *name_removal_new(struct fs *fs, uint64_t parent_id, const char *name,
                                       fs_done_fn *done, void *arg);
 /* Deletes the directory entry if it still has the version that was read. The tombstone keeps the
- * entry's `extra` metadata, and records the removal there. */
+ * entry's metadata (seen.extra, such as forwarding pointers), and records the removal there. */
 void name_removal_put_tombstone(struct name_removal *removal, toystore_done_fn *done);
 
 #endif

@@ -14,7 +14,8 @@ void open_retry_end(struct open_retry *retry);
  * second open uses its result, so no program gets ESTALE for a name that other mounts replace
  * rapidly. */
 struct open_retry *open_retry_of(struct fs *fs, uint32_t thread);
-/* Records the result of a lookup by a thread that may be retrying; `node` is 0 after an error. */
+/* Records the result of a lookup by a thread that may be retrying an open after ESTALE; `node` is 0
+ * after an error. */
 void open_retry_note_lookup(struct fs *fs, uint32_t thread, uint64_t node);
 
 /* ---- requests/release.c ---- */
@@ -41,8 +42,8 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);
 /* Updates the inode's NFS handle record, if it has one, after its name has changed. */
 void export_record_update(struct inode *inode);
 void export_record_delete(struct inode *inode); /* deletes the handle record of a removed file */
-/* Replies with the entry of the directory whose entries have `prefix`. -ESTALE: it is gone, or no
- * record has its name. */
+/* For NFS, looks up the directory whose entries have the key prefix `prefix`, and replies with it.
+ * -ESTALE: the directory is gone, or no stored record gives its name. */
 void export_find_directory(struct fs *fs, struct slice prefix, fs_done_fn *done, void *arg);
 
 /* ---- requests/export_gc.c ---- */

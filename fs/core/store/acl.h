@@ -26,8 +26,9 @@ struct blob *acl_inherit(struct slice default_acl, uint32_t umask, uint32_t *mod
 /* Returns a file's ACL_ACCESS after a chmod to `mode`. The caller owns the result. */
 struct blob *acl_chmod(struct slice access_acl, uint32_t mode);
 
-/* Like acl_chmod(), for a caller that has seen only the reduced form of `old_mode`. `mode` is the
- * requested mode on input, and the mode to store on output. The ACL may lose entries.
+/* Like acl_chmod(), for a caller that cannot see ACLs, and has seen `old_mode` only as
+ * acl_as_mode() reduces it. `mode` is the requested mode on input, and the mode to store on output.
+ * The ACL may lose entries.
  *
  * The owner, the group and others get the requested bits. Named users and groups keep only the
  * rights that the group or others get. They gain no permission that the requested mode, or their

@@ -25,8 +25,8 @@ static inline void delegation_get(struct fs *fs, const char *key, const struct t
     fs_submit(fs, &request, done, arg);
 }
 
-/* Queries whether `file`, created at `key` under a delegation, has lost a race
- * (KEY_DELEGATION_LOST). fs_delegates() must be true. */
+/* Queries whether `file`, created at `key` under a delegation, has lost a race with another mount's
+ * change (KEY_DELEGATION_LOST). fs_delegates() must be true. */
 static inline void delegation_get_lost(struct fs *fs, struct toystore_op file, struct slice key,
                                        toystore_done_fn *done, void *arg)
 {

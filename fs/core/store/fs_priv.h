@@ -64,7 +64,8 @@ enum {
 /* A directory entry as it was read at one time. A reference includes its file record. */
 struct seen {
     uint64_t at_ns; /* when the entry was requested from the store; 0: never */
-    /* true if this came from a listing: it lacks `value` and `extra`, and is never fresh */
+    /* true if this came from a listing: it lacks `value` and `extra`, and never counts as recently
+     * validated */
     bool listed;
     bool brief; /* true if only the attributes were read, without the value */
     enum toystore_kind kind;
@@ -134,7 +135,8 @@ struct counted {
 struct fs {
     struct fs_config config;
     struct store_face face;
-    /* Callbacks from lower modules into higher ones. */
+    /* Passes an event of an open file to its inode. This and the next members are callbacks from
+     * lower modules into higher ones. */
     void (*told)(struct inode *inode, struct content *content, enum content_event event);
     void (*parent_check)(struct fs *fs, struct slice key, waitq_fn *done, void *arg);
     bool (*shows)(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
@@ -162,8 +164,9 @@ struct fs {
         size_t pauses;      /* number of operations that wait in fs_pause() */
         /* when the store last replied, or got a request while none was in flight */
         uint64_t heard_ns;
-        uint64_t listed_ns; /* when a listing last made progress through deleted names */
-        uint64_t now_ns;    /* the last value that fs_now_ns() returned */
+        /* when a directory listing last got a page with only deleted names, and went on */
+        uint64_t listed_ns;
+        uint64_t now_ns; /* the last value that fs_now_ns() returned */
         /* when a live majority of nodes was last checked for, and last found */
         uint64_t majority_asked_ns, majority_ns;
     } store;
@@ -240,8 +243,8 @@ void fs_trace(struct fs *fs, struct slice key, const char *operation, const char
 /* Returns the directory's change counter. It changes whenever this mount begins or ends a put in
  * the directory, which invalidates earlier listings. */
 uint32_t *directory_mark(struct fs *fs, struct slice directory);
-/* Returns the op of this mount's last successful put of `key`, once. It is zero if a put of another
- * key has displaced it, so call this soon after the put. */
+/* Returns and forgets the op id of this mount's last successful put of `key`. The result is zero if
+ * a put of another key has reused the cache slot, so call this soon after the put. */
 struct toystore_op last_put_take(struct fs *fs, struct slice key);
 /* Returns the counter of locked files in the directory of `key`; directories may share one. While
  * it is not 0, requests by name are strict, so that a database's journal is as consistent as the

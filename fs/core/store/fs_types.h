@@ -33,16 +33,17 @@ typedef void fs_lost_fn(void *arg, enum loss_cause cause, struct slice path, con
 /* Thresholds at which a large file changes its stored form. Simulations lower them, so that small
  * files go through the same steps. 0 selects the default. */
 struct fs_thresholds {
-    /* with more small writes in the file record, they are uploaded as a chunk, which may start a
-     * compaction */
+    /* limit on small writes whose data is stored inside the file record; beyond it, they are
+     * uploaded as a chunk, which may start a compaction */
     uint32_t patches;
     uint32_t record_extents; /* a file with more extents stores them in extent pages */
     uint32_t top_extents; /* with more extents in the file record, they are merged into the pages */
-    /* with more overwritten bytes that pages keep allocated, extents are merged into the pages */
+    /* limit on overwritten bytes that extent pages still refer to; beyond it, the recent extents
+     * are merged into the pages */
     uint32_t hidden_bytes;
     uint32_t page_rows; /* limit on the entries in one B-tree page; at least 2 */
     uint32_t page_cache_bytes;
-    /* a file with more extents is searched for sparse chunks one window at a time */
+    /* with more extents, each compaction searches only part of the file for mostly unused chunks */
     uint32_t searched_extents;
     uint32_t many_extents;   /* with more extents, compaction also merges ranges of whole blocks */
     uint32_t logged_changes; /* with more unpublished changes, a publication starts */
@@ -96,7 +97,8 @@ struct fs_config {
     bool is_snapshot; /* true if the file system is a read-only view of a snapshot */
     enum fs_quotas quotas;
     bool locks; /* support cluster-wide locks; otherwise locks are refused */
-    /* true if it shares its session with file systems that do not know its open files */
+    /* true if this file system shares its session with others in the process, which do not know its
+     * open files */
     bool guest;
     /* true if a reader must keep the version that it opened, and cannot switch to a newer one */
     bool fixes_versions;
@@ -127,7 +129,8 @@ struct fs_config {
     /* Returns true if there may be a mount point at or below an entry with this name. NULL:
      * never. */
     bool (*mounted)(void *arg, struct slice name);
-    size_t known_max; /* names that the kernel may cache before eviction; 0: FS_KNOWN_MAX */
+    /* number of files that the kernel may cache before we evict some; 0: FS_KNOWN_MAX */
+    size_t known_max;
     struct fs_thresholds thresholds;
     bool trace; /* log every state transition, at level 3 */
     void (*log)(void *arg, int level, const char *line); /* writes a log line; NULL: no logging */

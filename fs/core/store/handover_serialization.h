@@ -15,7 +15,7 @@
 
 struct state_io {
     struct buf *out; /* buffer to which the state is written; NULL: the state is being read */
-    struct slice in; /* the unread input of the current group */
+    struct slice in; /* the unread input of the current group (a length-delimited set of fields) */
     bool has_failed; /* true if the input is malformed; all further fields read as zero */
 };
 
@@ -28,14 +28,15 @@ static inline bool state_is_read(const struct state_io *io)
 bool state_require(struct state_io *io, bool holds);
 
 struct state_group {
-    size_t start;      /* offset in the output at which the group begins */
-    struct slice rest; /* the input after the group */
+    /* offset in the output of the group's first field, just after the group's length */
+    size_t start;
+    struct slice rest; /* the input that follows this length-delimited group of fields */
 };
 struct state_group state_begin(struct state_io *io);
 void state_end(struct state_io *io, struct state_group group);
 
-/* These serialize a value of a mount's handover state. When saving, they write their argument and
- * return it; when restoring, they ignore it and return the value read. */
+/* Saves or restores a number in the state that a mount passes to its next process. When saving,
+ * writes `value` and returns it; when restoring, ignores `value` and returns the number read. */
 uint64_t state_number(struct state_io *io, uint64_t value);
 /* Saves or restores the number of items that follow, like state_number(). */
 size_t state_count(struct state_io *io, size_t count);
@@ -49,7 +50,8 @@ struct slice state_bytes(struct state_io *io, struct slice bytes);
         (field) = (typeof(field))state_value;                                                      \
     } while (0)
 
-/* These save or restore a handover field, which may hold NULL. The old value is not freed. */
+/* Saves or restores a blob, which may be NULL; the next function does so for a string. A restore
+ * does not free the old value. */
 void state_blob(struct state_io *io, struct blob **blob);
 void state_text(struct state_io *io, char **text);
 void state_op(struct state_io *io, struct toystore_op *op);

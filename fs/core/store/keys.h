@@ -67,7 +67,7 @@ uint64_t ino_of_key(struct slice key); /* returns the st_ino of a control file, 
  * next bit from those of mount/notify/replay_fuse_handlers.c; bits 24 to 31 belong to
  * mount/snapshot_fs.c. */
 uint64_t lasting_node(const struct toystore_op *file);
-/* Returns the generation in the file's NFS handles. It is never 0, which is the root's. */
+/* Returns the generation number in the file's NFS handles. It is never 0, which is the root's. */
 uint32_t lasting_generation(const struct toystore_op *file);
 static inline bool node_lasts(uint64_t node)
 {

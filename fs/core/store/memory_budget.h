@@ -11,15 +11,16 @@ struct segment_cache {
 };
 
 struct fs_memory {
-    size_t unsent;             /* written bytes that no chunk holds yet */
-    size_t fetching;           /* bytes of the chunks that are being downloaded */
-    struct waitq room_waiters; /* writes that wait for `unsent` to fall */
+    size_t unsent;   /* written bytes that no chunk holds yet */
+    size_t fetching; /* bytes of the chunks that are being downloaded */
+    /* writes that wait for uploads to reduce the dirty bytes (`unsent`) */
+    struct waitq room_waiters;
     /* cache of chunks read or written sequentially; the kernel caches these too */
     struct segment_cache passing;
     /* cache of chunks that are read randomly; uses the machine's spare memory */
     struct segment_cache kept;
     struct segment_cache pages; /* the entries of all page caches (chunks/extent_page_cache.h) */
-    uint64_t holds;             /* counter from which each struct page_hold gets its id */
+    uint64_t holds; /* counter for the ids of sets of pinned extent pages (struct page_hold) */
 };
 
 enum { CACHED_MAX = 48 << 20, CACHED_PAGES_MAX = 32 << 20 };

@@ -51,9 +51,9 @@ struct leftover {
     struct leftover_piece *pieces;
     size_t piece_count, piece_capacity;
 
-    /* For the sweep; not stored. */
+    /* When the cleanup is next tried. This and the later members are not stored. */
     uint64_t due_ns;
-    uint64_t named_ns; /* when the sweep first read the entry at `key`; 0: never */
+    uint64_t named_ns; /* when a retry of the cleanup first read the entry at `key`; 0: never */
     unsigned attempts;
 };
 
@@ -77,15 +77,15 @@ void leftovers_destroy(struct leftovers *leftovers);
 
 /* ---- for the file layer ---- */
 
-/* Registers `fs`, once, so that the process tracks its unfinished deletions. Its first request does
- * this, because fs_new() may run on another thread. */
+/* Registers `fs`, once, so that the process tracks its unfinished deletions. The file system's
+ * first request does this, because fs_new() may run on another thread. */
 static inline void leftovers_join(struct fs *fs)
 {
     if (fs->face.leftovers && !list_linked(&fs->sibling))
         list_push_back(&fs->face.leftovers->file_systems, &fs->sibling);
 }
-/* Records a pending cleanup before the file's name `key` is removed. An empty key also stands for a
- * file record that is stored before its first name. */
+/* Records a pending cleanup before the file's name `key` is removed. Call it with an empty key for
+ * any name, or for a file record that is stored before its first name. */
 void leftovers_note_name(struct fs *fs, const struct toystore_op *file, struct slice key);
 /* Records in a new file's pending cleanup that a put of its first name `key` may replace the
  * version `over`. NULL clears that, after the put was refused. */

@@ -22,7 +22,8 @@ struct displaced_bucket {
     struct slice name;
 };
 
-/* Reads the next entry. Returns false at the end, and then sets cursor->bad if it is malformed. */
+/* Reads the next renamed or removed bucket from the encoded record. Returns false at the end, and
+ * then sets cursor->bad if it is malformed. */
 bool displaced_buckets_next(struct cursor *cursor, struct displaced_bucket *ret);
 
 enum displacement_kind {

@@ -14,10 +14,9 @@ struct toystore_request snapshot_request_of(const struct snapshot_request *messa
                                             struct buf *value);
 
 /* Keeps the snapshot taken at `time_us` from expiring, until a matching snapshot_unhold() or the
- * end of the process or connection. The node renews the hold. It yields to a full disk, to
- * --release and to `history off`. Results: OK; EXPIRED, the snapshot is gone; CONFLICT, too many
- * snapshots are held; others, no quorum. Only OK leaves a hold. Under protocol version 4 a hold has
- * no effect. */
+ * end of the process or connection. The node renews this hold. A full disk, --release and `history
+ * off` override it. Results: OK; EXPIRED, the snapshot is gone; CONFLICT, too many snapshots are
+ * held; others, no quorum. Only OK leaves a hold. Under protocol version 4 a hold has no effect. */
 int snapshot_hold(const struct store_face *face, uint64_t time_us, toystore_done_fn *done,
                   void *arg);
 void snapshot_unhold(const struct store_face *face, uint64_t time_us);

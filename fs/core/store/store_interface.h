@@ -41,9 +41,9 @@ struct store_face {
     struct fs_memory *memory;
     /* The unfinished cleanups of the process; NULL: a cleanup that fails is left to a repair. */
     struct leftovers *leftovers;
-    /* The process's announcer of its open files, and its reader of those of other processes
-     * (protocol/open-files.md#announcing). Only a member has an announcer. Without a census,
-     * garbage is deleted whatever other processes have open. */
+    /* Announces the process's open files to the cluster (protocol/open-files.md#announcing); only a
+     * member has one. `census` reads those of other processes; without it, garbage is deleted
+     * whatever they have open. */
     struct announcer *announcer;
     struct open_census *census;
 };

@@ -57,9 +57,11 @@ struct blob *xattr_names(struct slice xattrs);
 
 /* ---- entries without a file record, which store the list in their `extra` ---- */
 
-/* Encodes a list as an `extra`. Returns NULL for an empty list. */
+/* Encodes a list of extended attributes as the metadata of a directory entry (seen.extra). Returns
+ * NULL for an empty list. */
 struct blob *xattr_to_extra(struct slice xattrs);
-/* Returns the list in `extra`, or an empty slice if `extra` has another format. */
+/* Returns the list of extended attributes in a directory entry's metadata `extra`, or an empty
+ * slice if `extra` has another format. */
 struct slice xattr_of_extra(struct slice extra);
 
 #endif
