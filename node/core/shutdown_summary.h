@@ -26,7 +26,7 @@ void summary_put(const struct core *core, const struct core_event *partitions, s
 /* The decoded state that a clean stop has saved. The slices borrow from the stored bytes. A zeroed
  * struct supplies nothing. */
 struct summary {
-    /* True if no collected tombstone is left on disk (collect_has_drops()). */
+    /* True if no garbage-collected tombstone is left to delete from disk (collect_has_drops()). */
     bool has_no_drops;
     struct slice partitions; /* copy of the partitions' state rows (META_PARTITION) */
     struct slice sections[RECOUNT_IDS];

@@ -24,15 +24,18 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix);
 struct check_options {
     bool is_automatic;
     bool continues; /* true to resume from an interrupted check's checkpoint, if still valid */
-    uint64_t earlier_token; /* token of the first check that this command lost track of, or 0 */
+    /* Reconnect token of the first check that this command started and then lost contact with, or
+     * 0. */
+    uint64_t earlier_token;
 };
-/* Like check_begin(), but the check stores checkpoints, unless another of its kind is running. */
+/* Like check_begin(), but the check stores checkpoints, unless another of its kind (automatic,
+ * whole store, one directory) is running. */
 uint64_t check_begin_lasting(struct core *core, struct slice path, struct slice prefix,
                              struct check_options options);
 
 struct check_result {
     struct check_summary summary;
-    /* Sorted by kind and path; incomplete if summary.truncated. */
+    /* Problems found, sorted by kind and path; incomplete if summary.truncated. */
     const struct check_finding *findings;
     size_t finding_count;
 };
@@ -41,7 +44,8 @@ struct check_result {
 const struct check_result *check_result(struct core *core, uint64_t id);
 /* Ends a check, and keeps its checkpoint for the next one. */
 void check_end(struct core *core, uint64_t id);
-/* Ends a check whose result has been reported. If it was complete, the next one starts anew. */
+/* Ends a check whose result has been reported. If the check was complete, the next check starts
+ * anew. */
 void check_end_reported(struct core *core, uint64_t id);
 
 /* The stored result of the last check of the whole store, as this node has last read it. */

@@ -35,7 +35,7 @@ struct check_retry {
 /* ---- snapshot_visibility.c ---- */
 
 struct snapshot_views {
-    /* Copy of the snapshot settings, with only the sealed snapshots. */
+    /* Copy of the snapshot settings, with only the snapshots that can no longer change (sealed). */
     struct history_settings settings;
     struct retention plan;
     /* Masks of views. `all` has the live tree and every snapshot; `complete` omits the snapshots
@@ -146,9 +146,10 @@ void fetch_pool_init(struct pool *pool, size_t checks_max);
 
 struct directories {
     struct directory_table table; /* directory graph, as of the last pass that was resolved */
-    struct op_id locations;       /* digest of the versions of all directory location records */
-    /* Key prefix of the directory being scanned, and its totals and version entries that have not
-     * yet been added to SORTER_DIRECTORIES. */
+    /* Digest of the versions of all directory location records, which renames write. */
+    struct op_id locations;
+    /* Key prefix of the directory being scanned, and its entry counts and S3 version entries that
+     * have not yet been added to SORTER_DIRECTORIES. */
     struct buf prefix;
     struct entry_counts counts;
     struct buf version_entries;
@@ -158,16 +159,18 @@ struct directories {
 void directories_enter(struct check *check, struct slice prefix);
 void directories_note_location(struct check *check, struct slice key,
                                const struct version *location);
-/* In a job (may block): builds the directory graph, computes each node's `reached` and `in_scope`,
- * counts the files, and notes the directories that are unreachable or have several names. */
+/* In a job (may block): builds the directory graph, computes the views (live tree, snapshots) in
+ * which each directory is `reached` and `in_scope`, counts the files, and notes the directories
+ * that are unreachable or have several names. */
 void directories_resolve(struct check *check);
 /* In a job (may block): finds the annex of this kind (a hidden directory,
  * rules/hidden_bucket_dirs.h) of the directory with the key prefix `owner_prefix`. Returns false if
  * there is none. */
 bool directories_find_annex(struct directory_table *table, struct slice owner_prefix,
                             enum annex_kind kind, struct directory_node *ret);
-/* In a job: writes the path that `node` has in one of `views`, by preference the live tree, and
- * returns those of `views` in which it has that path. All of `views` must reach it. */
+/* In a job (may block): writes the path that the directory `node` has in one of `views` (live tree,
+ * snapshots), by preference the live tree, and returns those of `views` in which it has that path.
+ * The directory must be reachable in all of `views`. */
 view_set directory_path(struct directory_table *table, struct directory_node node, view_set views,
                         struct buf *out);
 void directories_free(struct directories *directories);
@@ -185,7 +188,8 @@ void versions_compare(struct check *check, const struct directory_node *bucket);
 /* A directory entry that refers to the record or to a chunk of the file `file`. */
 struct reference {
     struct op_id file;
-    /* Chunk with a copy of the old version that the entry needs; zero: it needs the file record. */
+    /* Chunk that stores the old file version which this directory entry shows; zero: the entry
+     * needs the file record. */
     struct op_id copy;
     view_set views;
     enum {
@@ -204,10 +208,12 @@ struct slice op_key(uint8_t bytes[OP_KEY_SIZE], const struct op_id *op);
 struct op_id op_of_key(const uint8_t *bytes);
 
 void reference_add(struct sorter *sorter, struct slice key, const struct reference *reference);
-/* Decodes a sorter value written by reference_add(). The result borrows from `value`. */
+/* Decodes a directory entry's reference to a file, as reference_add() wrote it to a sorter. The
+ * result borrows from `value`. */
 struct reference reference_of(struct slice value);
-/* In a job, after directories_resolve(): moves the references that were found to
- * SORTER_REFERENCES, each with only the views that reach its directory. */
+/* In a job (may block), after directories_resolve(): sorts the scanned directory entries by file
+ * into SORTER_REFERENCES, each with only the views (live tree, snapshots) that reach its
+ * directory. */
 void references_sort(struct check *check);
 
 /* ---- directory_entry_scan.c ---- */
@@ -234,7 +240,8 @@ struct file_version {
 /* A chunk or extent page that a version of a file refers to. */
 struct part {
     struct op_id name;
-    /* Live tree and snapshots that need this part; 0: newer extents hide all of it. */
+    /* Live tree and snapshots that need this chunk or extent page; 0: newer extents hide all of
+     * it. */
     view_set views;
     view_set unreadable; /* subset of `views` for which the page is missing or corrupt */
 };
@@ -252,25 +259,28 @@ struct file_parts {
     enum { PARTS_RECORDS, PARTS_PAGES, PARTS_COMPLETE } step;
     struct file_version *versions;
     size_t version_count;
-    unsigned height;        /* level of the extent tree whose pages are being read */
-    uint32_t lower_heights; /* bit mask of the tree levels that have rows in SORTER_LOWER_ROWS */
-    struct wanted_page ahead[PAGES_AHEAD]; /* next pages to read, taken from SORTER_PAGE_ROWS */
+    unsigned height; /* level of the extent tree whose pages are being read */
+    /* Bit mask of the lower extent tree levels with unread pages (SORTER_LOWER_ROWS). */
+    uint32_t lower_heights;
+    /* Next extent pages to read, taken from SORTER_PAGE_ROWS. */
+    struct wanted_page ahead[PAGES_AHEAD];
     size_t ahead_count;
-    /* Records in SORTER_CHUNKS: now, and after duplicates were last merged. */
+    /* Number of the file's chunk references in SORTER_CHUNKS: now, and after duplicates were last
+     * merged. */
     uint64_t chunk_records, merged_chunks;
     view_set unreadable; /* live tree and snapshots whose file record cannot be read or decoded */
     bool has_unreadable_page;
 };
 
-/* Reads the current file's copied old versions and extent pages, and fills SORTER_PAGES and
- * SORTER_CHUNKS. Returns true once they are complete; otherwise check_continue() is called
- * later. */
+/* Collects the pages and chunks that the current file needs in SORTER_PAGES and SORTER_CHUNKS, by
+ * reading its extent pages and the old versions stored in chunks. Returns true once that is
+ * complete; otherwise check_continue() is called later. */
 bool extents_continue(struct core *core, struct check *check);
 /* Fills `part` with the next page or chunk (as stream `id` selects) that the current file's
  * versions need. Zero `part` to get the one after it. */
 enum stream_state extents_next_part(struct core *core, struct check *check, enum stream_id id,
                                     struct part *part);
-/* Frees the parts of the current file, and clears their sorters. */
+/* Frees the current file's lists of needed chunks and extent pages, and clears their sorters. */
 void file_parts_free(struct check *check);
 
 /* ---- file_record_scan.c ---- */
@@ -351,7 +361,8 @@ struct suspects {
     struct op_id last_file; /* file id of the problem that was noted last */
     /* Number of problems that remained after the last pass. */
     uint64_t confirmed;
-    /* Time after the first pass for which the problems must persist; -1: none remain. */
+    /* Time after the first pass for which the problems must persist to be reported; -1: none
+     * remain. */
     int settle_ms;
     uint8_t *filter; /* Bloom filter of the remaining problems and their file ids */
     size_t filter_size;
@@ -371,11 +382,12 @@ void suspects_note_referenced(struct check *check, struct slice chunk);
 void suspects_note_name(struct check *check, const struct reference *name);
 /* Returns false only if `file` has no possible problem on record. Valid after the first pass. */
 bool suspects_may_have_file(const struct suspects *suspects, const struct op_id *file);
-/* In a job: drops the suspects that this pass has not seen. SORTER_SUSPECTS then has, file by file,
- * the remaining suspects and after them the names. Each record's key begins with op_key(). */
+/* In a job (may block): drops the suspected problems that this pass has not seen again.
+ * SORTER_SUSPECTS then has, file by file, the remaining suspects and after them the file's names.
+ * Each record's key begins with op_key(). */
 void suspects_end_pass(struct check *check);
-/* Returns true if a record of SORTER_SUSPECTS is a name, which reference_of() decodes. Otherwise
- * suspect_of() decodes it, and borrows from it. */
+/* Returns true if a record of SORTER_SUSPECTS is a name of an affected file, which reference_of()
+ * decodes. Otherwise it is a suspected problem, which suspect_of() decodes and borrows from. */
 bool suspect_record_is_name(struct sorter_record record);
 struct suspect suspect_of(struct sorter_record record);
 void suspects_clear(struct check *check);
@@ -385,8 +397,10 @@ void suspects_clear(struct check *check);
 /* A session that has created, or last written, the record of a file without a name. */
 struct file_writer {
     struct session session;
-    struct slice mount; /* name of the mount, if its session was retired for being silent */
-    uint64_t grace_us;  /* time that the mount has left to return and name the file */
+    /* Name of the mount, if its session was expired because it stopped responding. */
+    struct slice mount;
+    /* Time that the unresponsive mount has left to return and give the file a name. */
+    uint64_t grace_us;
     struct file_writer *next_unread;
 };
 
@@ -403,8 +417,8 @@ void silent_mounts_note(struct check *check, const struct suspect *suspect);
 /* Finds out which of the queued writers of nameless files may still return, and then calls
  * check_continue(). */
 void silent_mounts_read(struct core *core, struct check *check);
-/* If `suspect` is a file without a name, adds to `finding` the silent mount that wrote it and that
- * mount's remaining grace period. Returns false if silent_mounts_note() had no space for its
+/* If `suspect` is a file without a name, adds to `finding` the unresponsive mount that wrote it and
+ * that mount's remaining grace period. Returns false if silent_mounts_note() had no space for its
  * writers. */
 bool silent_mounts_describe(const struct check *check, const struct suspect *suspect,
                             struct check_finding *finding);
@@ -412,10 +426,11 @@ void silent_mounts_free(struct silent_mounts *silent);
 
 /* ---- findings.c ---- */
 
-/* In a job (may block): turns the confirmed problems into findings, for the views in
- * check->listed. */
+/* In a job (may block): turns the confirmed problems into the result's findings, for the live tree
+ * and the snapshots in check->listed. */
 void findings_make(struct check *check);
-/* Completes check->result. Call it after findings_make() has succeeded. */
+/* Attaches the findings to check->result, and completes its summary. Call it after findings_make()
+ * has succeeded. */
 void findings_publish(struct check *check);
 
 /* ---- lost_files.c, last_check.c: a function that stores then calls check_continue() ---- */
@@ -487,7 +502,8 @@ struct checkpoint_head {
      * DAMAGE_UNKNOWN. */
     uint64_t damage;
     struct op_id losses; /* version of the record of losses when the check began */
-    bool awaited_merge;  /* result of check_awaits_merge() when the check began */
+    /* True if a merge of diverged histories awaited a check when this check began. */
+    bool awaited_merge;
 };
 #define DAMAGE_UNKNOWN UINT64_MAX
 
@@ -515,10 +531,11 @@ struct checkpoint {
 /* Stores a checkpoint if one is due, and then returns true: the caller must return without using
  * the check. Call it between two entries or two files. */
 bool checkpoint_save_if_due(struct core *core, struct check *check, enum pass_half half);
-/* Call this after each job of the check. */
+/* Counts a saved checkpoint, or logs a failure to save it. Call this after each background job of
+ * the check. */
 void checkpoint_on_job_end(struct core *core, struct check *check);
-/* In a job: reads the checkpoint in a slot's scratch file. `ret` stays empty unless it is
- * intact. */
+/* In a job (may block): reads the checkpoint stored with `file`. `ret` stays empty unless the
+ * checkpoint is intact. */
 void checkpoint_read_file(struct scratch_file *file, struct buf *ret);
 /* Returns false if the encoded checkpoint `image` is empty, or too old for any check to resume
  * from. */
@@ -550,12 +567,14 @@ struct slot_state {
     bool discards;
 };
 
-/* Gives the check the checkpoint file of its kind, or none if another check has it. Returns false
- * if the check must wait for the file; check_continue() is then called later. */
+/* Gives the check the checkpoint file for its kind (automatic, whole store, one directory), or none
+ * if another check has that file. Returns false if the check must wait for the file;
+ * check_continue() is then called later. */
 bool slot_claim(struct core *core, struct check *check);
 /* In a job (may block): deletes the check's checkpoint, and empties its scratch file. */
 void slot_discard(struct check *check);
-/* Returns true if it has started a job that deletes the checkpoint of an ended check. */
+/* Starts a job that discards an ended check's checkpoint file, unless a later check could resume
+ * from it. Returns true if the job was started. */
 bool slot_discard_if_useless(struct core *core, struct check *check);
 void slot_release(struct core *core, struct check *check);
 /* Deletes the checkpoints that have become too old. Call it periodically. */
@@ -581,7 +600,8 @@ struct check {
     uint64_t removed; /* number of members removed by force when the check began */
     node_id *nodes;
     size_t node_count;
-    struct map writers; /* set of the sessions that may still write */
+    /* Set of the sessions (one per process run) that may still write to the store. */
+    struct map writers;
     uint64_t keys_total, keys_read;
 
     struct snapshot_views views;
@@ -628,13 +648,15 @@ struct schedule_state {
     } step;
     /* The cluster's last automatic check attempt, as last read or written here. */
     struct check_attempt attempt;
-    uint32_t failures; /* failed attempts on record when the running one began, itself included */
+    /* Failed automatic checks on record when the running one began, which counts as one. */
+    uint32_t failures;
     uint64_t renew_due_us, clean_due_us;
-    /* Merges of diverged histories that had ended before the last attempt, and before the last
-     * complete check. */
+    /* Numbers of merges of diverged histories that had ended before the last automatic check
+     * attempt, and before the last complete check. */
     uint64_t attempted_merges, checked_merges;
-    bool has_earlier_merge; /* true if a merge before this node's restart has not been checked */
-    uint64_t running;       /* id of the running automatic check, or 0 */
+    /* True if no check has followed a merge of diverged histories before this node's restart. */
+    bool has_earlier_merge;
+    uint64_t running; /* id of the running automatic check, or 0 */
 };
 
 struct checker {
@@ -669,11 +691,13 @@ uint64_t check_patience_us(const struct check *check);
 bool check_may_ask(struct core *core, struct check *check);
 /* Records that a request or job of the check has made progress. All deadlines count from then. */
 void check_on_progress(const struct core *core, struct check *check);
-/* Notes a failed request, and returns true if it is to be repeated. A check waits for as long as it
- * has worked, up to a limit. If the failure `is_likely_brief`, it makes a few tries in any case. */
+/* Notes a failed request, and returns true if it is to be repeated. A check keeps retrying for as
+ * long as it has run so far, up to a limit. If the failure `is_likely_brief`, the check makes a few
+ * tries in any case. */
 bool check_may_retry(const struct core *core, const struct check *check, struct check_retry *retry,
                      bool is_likely_brief);
-/* Like check_may_retry() with check->retry, but also calls `again` after a pause. */
+/* Notes a failed request in check->retry. If check_may_retry() allows a retry, calls `again` after
+ * a pause and returns true. */
 bool check_retry_later(struct core *core, struct check *check,
                        void (*again)(struct core *core, struct timer *timer));
 /* Notes progress and paces an automatic check, after the answer to a request that was sent at

@@ -25,7 +25,7 @@ enum edge_role {
 /* One name of a directory. */
 struct edge {
     view_set views;
-    view_set leads; /* live tree and snapshots in which the child's path uses this name */
+    view_set leads; /* live tree and snapshots in which the directory's path ends in this name */
     uint64_t index, child;
     uint64_t key_at;
     uint32_t key_size;
@@ -72,8 +72,9 @@ struct directory_table {
 
 /* ---- facts; each adds the directory with this prefix if it is new ---- */
 
-/* Records the entry counts of the directory `prefix`; those of several calls add up.
- * `version_entries` is an array of struct version_entry. */
+/* Adds the entry counts of the directory `prefix` to `facts`, the input of the directory graph;
+ * those of several calls add up. `version_entries` is an array of struct version_entry (S3
+ * versions). */
 void directory_fact_entries(struct sorter *facts, struct slice prefix, struct entry_counts counts,
                             struct slice version_entries);
 /* Records that the entry `key` names the directory `prefix` in `views` (snapshots or the live

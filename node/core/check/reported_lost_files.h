@@ -10,7 +10,8 @@
 #include "core/ask/ask.h"
 #include "rules/reported_lost_files.h"
 
-/* Get and put the cluster's list of files reported lost. Each calls `done` once, later. */
+/* reported_files_get() reads the cluster's list of files reported lost, and reported_files_put()
+ * writes it. Each calls `done` once, later. */
 void reported_files_get(struct core *core, ask_done_fn *done);
 void reported_files_put(struct core *core, struct slice list, ask_done_fn *done);
 /* Returns the ids of lost files in a reported_files_get() result; empty if the get failed. */

@@ -21,9 +21,11 @@ struct sync_member {
 /* The write that must become durable on the replicas of a key. */
 struct sync_key {
     struct op_id op; /* op id of the write to make durable; sequence 0: none */
-    bool known;      /* true if `op` is set; otherwise a get must find it */
+    /* True if the write to make durable (`op`) is known; otherwise a get must find it. */
+    bool known;
     bool lost; /* true if a get did not find the write, and it cannot have been garbage-collected */
-    bool is_nowhere; /* true if every replica lacked the key in the last pass of its own Sync */
+    /* True if every replica lacked the key in the last pass of the key's single-key child Sync. */
+    bool is_nowhere;
     enum { KEY_UNCONFIRMED, KEY_IN_PART, KEY_DURABLE } state;
 };
 

@@ -23,10 +23,10 @@ struct cause {
 struct causes {
     struct cause items[ELECTORATE_MAX];
     unsigned count;
-    node_id reporter; /* member that sent `report`; may be this node */
-    /* Text on why a step that `reporter` ran for this operation failed, or NULL. */
+    node_id reporter; /* member that sent the error text `report`; may be this node */
+    /* Error text from the member (`reporter`) whose step of this operation failed, or NULL. */
     struct blob *report;
-    uint32_t report_ms; /* duration of the step that `report` describes */
+    uint32_t report_ms; /* duration of the failed step that the error text `report` describes */
 };
 
 struct failure {
@@ -50,7 +50,8 @@ void causes_on_answer(struct causes *causes, enum wire_method method,
  * causes_on_answer(). `text` is untrusted. */
 void causes_on_report(const struct core *core, struct causes *causes, node_id member,
                       enum wire_method method, struct slice text);
-/* Copies the reason why a nested operation failed into `causes`. Call it in its callback. */
+/* Copies the reason why a nested operation failed into `causes`. Call this in the nested
+ * operation's callback. */
 void causes_inherit(const struct core *core, struct causes *causes);
 
 /* Writes text that names the members at fault and their errors; it is empty if there are none. Adds

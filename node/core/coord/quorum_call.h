@@ -57,7 +57,7 @@ struct quorum_call {
     struct causes causes;
 
     /* the current attempt */
-    struct view view;
+    struct view view;   /* this node's view of the key's partition when the attempt began */
     struct tally tally; /* the attempt's replicas, and the records that they returned */
 
     /* the current request; sets are masks over the tally's members */
@@ -69,7 +69,8 @@ struct quorum_call {
     rpc_done_fn *answered;
     /* Masks of the replicas that were asked, answered OK, and failed. */
     uint32_t asked, good, failed;
-    uint32_t waiting; /* sequence number of the request that quorum_wait() was last called for */
+    /* Sequence number of the last request for which quorum_wait() started its resend timer. */
+    uint32_t waiting;
 
     struct view newer; /* in state STALE, the newer cluster view that is being adopted */
     node_id newer_from;
@@ -154,7 +155,7 @@ uint32_t quorum_fallbacks(struct core *core, struct quorum_call *call);
 /* Stores a hint for each of `members`, which missed a write to the key that this node has. */
 void quorum_hint(struct core *core, const struct quorum_call *call, uint32_t members);
 
-/* Returns the mask of the electorate's members that are reachable now. */
+/* Returns the mask of the partition's replicas (`electorate`) that are reachable now. */
 uint32_t electorate_reachable(const struct core *core, uint32_t partition,
                               const struct electorate *electorate);
 /* Returns the members of `mask` that are about as near as the nearest one. A witness counts as

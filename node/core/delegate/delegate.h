@@ -16,7 +16,8 @@ void delegations_free(struct delegations *all);
  * call `done` before it returns. */
 void delegate_ask(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                   uint64_t handle);
-/* Serves a Recall. The reply for a delegated directory waits until its backlog is published. */
+/* Serves a lease recall. The reply for a delegated directory waits until its cached changes have
+ * reached the replicas. */
 void delegate_handle_recall(struct core *core, const struct rpc_request *request);
 /* Ends this node's delegation of the directory at `key`. Returns true if it has one. */
 bool delegate_end(struct core *core, struct slice key);
@@ -32,11 +33,11 @@ void delegate_flush_all(struct core *core, ask_done_fn *done, uint64_t handle);
 typedef void delegate_path_fn(void *arg, struct slice path, const char *reason);
 void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, void *arg);
 
-/* Returns true if some change of a delegation is not published yet. */
+/* Returns true if some change cached under a delegation has not reached the replicas yet. */
 bool delegate_has_backlog(const struct core *core);
 
-/* While an unmount waits for the backlog, returns when the backlog last made progress; else 0. No
- * delegation begins during that wait, so the backlog is finite. */
+/* While an unmount waits for the write-back of delegated changes, returns the time of its last
+ * progress; else 0. No delegation begins during that wait, so the write-back is finite. */
 uint64_t delegate_unmount_progress_us(const struct core *core);
 
 struct status_report;

@@ -32,15 +32,17 @@ struct held_version {
 
 /* A directory entry below a delegated directory. */
 struct held_name {
-    struct list link;  /* link in dir->names */
-    struct list dirty; /* link in backlog.dirty, while `now` waits for the next batch */
+    struct list link; /* link in dir->names */
+    /* Link in backlog.dirty, while the cached version waits for the next write-back batch. */
+    struct list dirty;
     struct held_dir *dir;
     struct held_dir *subdir; /* last directory that was created at this name, or NULL */
     struct blob *key;
     uint64_t cookie;
     struct held_version now;
-    bool only_touched; /* true if the pending change only advances a directory's times */
-    /* Time of the oldest unpublished change; 0: the replicas have `now`. */
+    bool only_touched; /* true if the entry's unwritten change only advances a directory's times */
+    /* Time of the oldest change not yet written to the replicas; 0: they have the cached
+     * version. */
     uint64_t unpublished_since_us;
     struct publication *publication; /* this name's put in the running batch, or NULL */
     /* The version that the replicas have, and its FILEID, which is zero for an absent entry. */
@@ -84,38 +86,45 @@ struct tree {
     size_t bytes;
     bool busy;              /* true while a lease request or a put of the top record is in flight */
     uint64_t busy_since_us; /* when the request that set `busy` was sent */
-    bool recalled;          /* true if a Recall has arrived since `busy_since_us` */
+    /* True if a lease recall has arrived since the pending lease request or put was sent. */
+    bool recalled;
     struct held_version put; /* new record of the top directory, while it is being put */
-    pool_handle put_call;    /* the mount's request that waits for `put` */
+    /* The mount's request that waits for the put of the top directory's record. */
+    pool_handle put_call;
     uint64_t lease_until_us; /* expiry of the lease on the top directory; 0 after a Recall */
-    /* While changes are unpublished, no other mount can enter before this time. */
+    /* Until this time, no other mount can use the delegated tree while it has changes not yet
+     * written to the replicas. */
     uint64_t safe_until_us;
     uint64_t lease_again_us; /* earliest time to request the lease again after a refusal */
     unsigned refusals;
     uint64_t used_us, changed_us;
-    /* Numbers of the batches that publish the tree's last change, and its changes before the last
-     * Recall. */
+    /* Numbers of the write-back batches that store the tree's last change, and its changes before
+     * the last Recall. */
     uint64_t barrier, recall_barrier;
 };
 
 struct backlog {
     struct list dirty; /* changed entries (struct held_name) that wait for the next batch */
     size_t names, bytes;
-    unsigned levels; /* levels of new directories in the next batch; each takes one wave of puts */
-    /* True if the next batch needs a wave of replacements, or of deletions. */
+    /* Levels of new directories in the next batch; each takes one round (wave) of parallel puts. */
+    unsigned levels;
+    /* True if the next write-back batch needs a round of puts that replace entries, or that delete
+     * them. */
     bool replaces, deletes;
     uint64_t due_us; /* when the next batch starts */
     struct timer timer;
 
     bool running;
     uint64_t begun, published; /* numbers of the last batch begun, and of the last one completed */
-    uint64_t stuck_since_us;   /* start of the first batch after the last complete one, or 0 */
-    uint64_t progress_us;      /* when a change was last published */
-    struct pool publications;  /* the puts (struct publication) of the running batch */
-    struct list unsent;        /* puts of the running batch that wait for a later wave */
+    /* Start of the oldest write-back attempt since the last complete batch; 0: none has begun. */
+    uint64_t stuck_since_us;
+    uint64_t progress_us;     /* when a cached change last reached the replicas */
+    struct pool publications; /* the puts (struct publication) of the running batch */
+    /* Puts of the running batch that wait for a later round (wave) of parallel puts. */
+    struct list unsent;
     size_t in_flight;
     unsigned waves_left;
-    /* Start of the running wave of puts, and the recent duration of a wave. */
+    /* Start of the running round (wave) of parallel puts, and the recent duration of one. */
     uint64_t wave_begun_us, wave_us;
     /* Bytes of retried puts in flight, and their limit on a congested link. */
     size_t retry_bytes, retry_window;
@@ -127,7 +136,7 @@ struct backlog {
 /* The put that writes one name's cached version to the replicas, as part of a batch. */
 struct publication {
     struct operation op;
-    struct list link; /* link in backlog.unsent */
+    struct list link; /* link in backlog.unsent, the batch's puts that are not sent yet */
     struct held_name *name;
     struct held_version version;
     unsigned wave;
@@ -135,8 +144,9 @@ struct publication {
     bool in_doubt;    /* true if a put with an unknown outcome may still be applied */
     bool was_retired; /* true if the session in which the mount made the change has been retired */
     unsigned tries;
-    size_t retry_bytes; /* this put's share of backlog.retry_bytes */
-    uint64_t retry_us;  /* when this put's current retry began */
+    /* Bytes that this put counts towards the limit on retries in flight (backlog.retry_bytes). */
+    size_t retry_bytes;
+    uint64_t retry_us; /* when this put's current retry began */
     struct timer pause;
 };
 
@@ -156,7 +166,8 @@ struct held_call {
     ask_done_fn *done; /* the mount's callback; NULL for a Recall */
     uint64_t done_handle;
     struct rpc_request recall;
-    bool is_flush; /* true for the Recall before a snapshot, which a full disk fails */
+    /* True for the lease recall that flushes changes before a snapshot; a full disk fails it. */
+    bool is_flush;
     struct toystore_result result; /* result of a put that has been applied locally */
     bool has_barrier;
     uint64_t barrier;
@@ -180,8 +191,10 @@ struct delegations {
     size_t bytes;
     struct list waiting;
     struct timer wake, tick;
-    unsigned releases; /* puts in flight that clear the flag of an ended delegation */
-    unsigned unmounts; /* unmount requests (KEY_DELEGATION_END) that wait for publication */
+    /* Puts in flight that clear the delegation flag in an ended delegation's directory. */
+    unsigned releases;
+    /* Unmount requests (KEY_DELEGATION_END) that wait for the write-back of changes. */
+    unsigned unmounts;
     struct backlog backlog;
     struct registration registration;
     struct conflicts *conflicts;
@@ -245,7 +258,8 @@ void table_answer_list(struct core *core, struct held_dir *dir, const struct hel
 /* Caches `version` as the current one at `key` in `dir`, and returns the name's entry. */
 struct held_name *table_put(struct core *core, struct held_dir *dir, struct slice key,
                             const struct toystore_version *version);
-/* Returns true if a version of `file` is, or may soon be, stored at `name`. */
+/* Returns true if the replicas have a version of `file` at `name`, or the running batch writes
+ * one. */
 bool table_is_exposed(const struct held_name *name, struct toystore_op file);
 /* Returns the key at which the name is written to the replicas: its own, or that of its conflict
  * file. */
@@ -274,7 +288,7 @@ void tree_on_recall(struct tree *tree);
 /* Ends a delegation: stops answering its requests locally. The tree is freed once its changes are
  * published. */
 void tree_end(struct core *core, struct tree *tree);
-/* Like tree_end(), for every tree. */
+/* Ends all delegations of this mount, as tree_end() does for one. */
 void trees_end(struct core *core);
 /* Frees the ended delegations, and clears the flags of their directories. Returns true if there
  * were any. */
@@ -284,8 +298,8 @@ void delegated_tree_free(struct delegations *all, struct tree *tree);
 
 /* ---- tree_boundary.c ---- */
 
-/* Ends each delegation whose keys `put` would reveal outside its tree. Returns true while one of
- * them remains. */
+/* Ends each delegation whose keys `put` would store where other mounts can find them, as a rename
+ * or link across the tree's edge does. Returns true while one of those delegations remains. */
 bool escape_end_trees(struct core *core, const struct toystore_request *put);
 /* Returns true if `put` creates the record of a file of which no version has left this mount. */
 bool escape_is_private_record(const struct core *core, const struct toystore_request *put);
@@ -294,8 +308,8 @@ bool escape_is_private_record(const struct core *core, const struct toystore_req
 
 /* Returns the *barrier*: the number of the batch that will complete all changes made so far. */
 uint64_t backlog_barrier(const struct backlog *backlog);
-/* Returns true if batch number `barrier` has been published. Otherwise starts the next batch
- * without delay. */
+/* Returns true if write-back batch number `barrier` has reached the replicas. Otherwise starts the
+ * next batch without delay. */
 bool backlog_passed(struct core *core, uint64_t barrier);
 /* Returns true if `version` in `dir` fits into the queue of unpublished changes, and the queue can
  * still be published within the lease. */
@@ -306,7 +320,8 @@ void backlog_add(struct core *core, struct held_name *name, bool only_touched);
 /* Ends and frees one put of a batch. If it was `refused` for lack of space, the next batch repeats
  * it. */
 void backlog_on_published(struct core *core, struct publication *publication, bool refused);
-/* Completes the running batch, after restore_run(). */
+/* Completes the running write-back batch, once restore_run() has recreated any removed
+ * directories. */
 void backlog_on_restored(struct core *core);
 
 /* ---- entry_writeback.c ---- */
@@ -349,17 +364,18 @@ void conflicts_answer(struct core *core, const struct held_call *call);
 
 /* Records that the delegated puts of `key` made so far will never reach the replicas. */
 void unapplied_add(struct core *core, struct slice key);
-/* Returns true if `op` may be a put of `key` that unapplied_add() has recorded. */
+/* Returns true if `op` may be a delegated put of `key` that will never reach the replicas
+ * (unapplied_add()). */
 bool unapplied_includes(const struct core *core, struct slice key, struct toystore_op op);
 void unapplied_clear(struct delegations *all);
 
 /* ---- mount_registration.c ---- */
 
-/* Writes, renews or deletes this mount's entry in KEY_DELEGATORS, as its delegations and conflict
- * files require. */
+/* Writes, renews or deletes this mount's entry in the list of mounts with delegations
+ * (KEY_DELEGATORS), as its delegations and conflict files require. */
 void registration_update(struct core *core);
-/* Returns true if this mount's entry in KEY_DELEGATORS is fresh, so that a snapshot would flush the
- * mount. */
+/* Returns true if this mount's entry in the list of mounts with delegations (KEY_DELEGATORS) is
+ * fresh, so that a snapshot would flush the mount. */
 bool registration_is_valid(const struct core *core);
 
 /* ---- flush.c ---- */

@@ -28,21 +28,24 @@ enum audit_state { AUDIT_IDLE, AUDIT_PROBED, AUDIT_COMPARING, AUDIT_COMPARED, AU
 struct audit_partition {
     struct operation operation; /* state machine; its handle is the partition number */
     struct view view;
-    uint32_t fenced; /* replicas that have fenced the snapshot time, and have this node's layouts */
-    uint32_t behind; /* replicas in `fenced` that are catching up */
+    /* Replicas that refuse further puts up to the snapshot time, and have this node's layouts. */
+    uint32_t fenced;
+    uint32_t behind;   /* replicas in `fenced` that are catching up */
     uint32_t copying;  /* replicas in `fenced` that may lack most of the partition */
     uint32_t compared; /* replicas in `fenced` that have nothing that this node lacks */
     uint32_t tried;    /* replicas with which a Merkle tree comparison has begun */
     uint64_t sync;     /* handle of the running Merkle tree comparison */
-    bool is_long;      /* true if the running comparison is with a replica in `copying` */
-    bool is_learner;   /* true if the partition is moving to this node, which has not caught up */
-    bool failed;       /* true if a key of the running comparison could not be settled */
+    /* True if the running tree comparison is with a replica that may lack most of the partition. */
+    bool is_long;
+    bool is_learner; /* true if the partition is moving to this node, which has not caught up */
+    /* True if Paxos could not decide a key that the running tree comparison found different. */
+    bool failed;
 };
 
 struct audit {
     /* audit.c */
     uint64_t target_us; /* snapshot time up to which the running pass audits; 0: none runs */
-    uint64_t pass;      /* number of audit passes begun */
+    uint64_t pass; /* number of passes begun that check this node's partitions for a snapshot */
     bool urgent;
     struct audit_partition *partitions;
     size_t probes, syncs; /* AuditRoots requests and Merkle tree comparisons in progress */
@@ -50,34 +53,39 @@ struct audit {
     struct pool calls;
 
     /* audit_compare.c */
-    struct pool keys;
+    struct pool keys;        /* struct audit_key: differing keys that are being examined */
     struct obstacle failure; /* cause of the last failed AuditRoots request or tree comparison */
     uint64_t failed_us;      /* monotonic time of `failure` */
 
     /* audit_round.c */
-    struct pool rounds;
-    uint64_t covered_us; /* newest snapshot time that a round of this node has found audited */
-    /* Why too few replicas had finished at the last poll; see audit_obstacle(). */
+    struct pool rounds; /* running audit_round() calls, as struct audit_round */
+    /* Newest snapshot time on whose contents this node knows enough replicas to agree. */
+    uint64_t covered_us;
+    /* Why too few replicas had agreed on the snapshot's contents when they were last polled. */
     struct obstacle obstacle;
 
     /* pending_key_consensus.c */
     struct settler_round {
-        struct blob *key; /* key that a Paxos round is settling; NULL: the slot is free */
+        struct blob *key; /* key whose value a Paxos round is deciding; NULL: the slot is free */
         uint64_t accepts;
     } settling[SETTLER_ROUNDS_MAX];
-    uint64_t hurry_until_us;  /* monotonic time until which sloppy puts are settled without delay */
-    uint64_t paused_until_us; /* monotonic time until which settling pauses, after a failed round */
-    /* Monotonic time from which automatic snapshots stop waiting for unsettled sloppy puts; 0:
-     * there are none. */
+    /* Monotonic time until which sloppy puts get their Paxos round without delay. */
+    uint64_t hurry_until_us;
+    /* Monotonic time until which no Paxos round starts, after a failed one. */
+    uint64_t paused_until_us;
+    /* Monotonic time from which automatic snapshots stop waiting for sloppy puts that still need a
+     * Paxos round; 0: there are none. */
     uint64_t stuck_at_us;
     struct timer settle;
 };
 
 /* ---- audit.c ---- */
-/* Schedules the running audit pass to continue after the caller has returned. */
+/* Schedules the running check of this node's partitions for a snapshot (audit pass) to continue
+ * after the caller has returned. */
 void audit_wake(struct core *core);
-/* Admits an audit request, and adopts the snapshot fence that it carries. Returns false if the
- * request has been answered already, or must wait until this node knows the sender's layouts. */
+/* Checks that an Audit or AuditRoots request can be served, and adopts its snapshot fence, the time
+ * up to which puts are refused. Returns false if the request has been answered already, or must
+ * wait until this node knows the sender's layouts. */
 bool audit_admit(struct core *core, const struct rpc_request *request, const struct view *view);
 
 /* ---- audit_compare.c ---- */
@@ -89,11 +97,13 @@ void audit_probe(struct core *core);
 /* Starts to compare the Merkle tree of partition `number` with one more replica. Returns false if
  * no replica is left. */
 bool audit_compare(struct core *core, uint32_t number, const struct electorate *electorate);
-/* Returns the reason why this node's own audit has not finished. */
+/* Returns the reason why this node has not finished comparing its partitions for a snapshot. */
 struct obstacle audit_own_obstacle(const struct core *core);
-/* Ends the partition's running comparison without a result. */
+/* Ends the partition's running Merkle tree comparison without a result. */
 void audit_compare_cancel(struct core *core, uint32_t number);
-/* Returns true if a majority can audit the partition only with a replica that is copying it. */
+/* Returns true if the partition's answering replicas are a majority only when those that may lack
+ * most of it (`copying`) are counted. While there is such a replica, those with full disks are
+ * treated like it. */
 bool audit_needs_copying(const struct core *core, const struct audit_partition *partition,
                          const struct electorate *electorate);
 
@@ -108,8 +118,8 @@ enum toystore_status audit_reply_status(const struct rpc_answer *answer,
                                         const struct audit_reply *reply);
 
 /* ---- pending_key_consensus.c ---- */
-/* Sets blocked[p] for each partition with a key that must be settled before an audit up to `at_us`
- * can end. Returns true if rounds for such keys are running. */
+/* Sets blocked[p] for each partition with a key that Paxos must decide before the snapshot at
+ * `at_us` is final, and starts those rounds. Returns true if any round is running. */
 bool settler_blocks(struct core *core, uint64_t at_us, bool *blocked);
 
 #endif

@@ -18,24 +18,28 @@ void history_start(struct core *core);
  * which turn history on. */
 void history_found(struct core *core);
 
-/* Rebuilds the retention plan if the cached setting "history is off" has expired. Must run before
- * each event, because a process that was stopped may no longer rely on that setting. Also notices
- * new losses: see history_doubt_snapshots(). */
+/* Recomputes which old versions are kept (the retention plan) if the cached setting "history is
+ * off" has expired. Must run before each event, because a process that was stopped may no longer
+ * rely on that setting. Also notices new data losses that may affect all snapshots: see
+ * history_doubt_snapshots(). */
 void history_on_step(struct core *core);
 void history_on_view_changed(struct core *core);
-/* Schedules the release of the snapshot holds of a connection that has closed. */
+/* Schedules the release of a closed connection's holds, which keep snapshots from expiring. */
 void history_on_closed(struct core *core);
 
 /* Serves TOYSTORE_SNAPSHOT, TOYSTORE_GET_AT and TOYSTORE_LIST_AT. `conn` is the client's
  * connection, or 0 for this process. Calls `done` exactly once, never before it returns. */
 void history_ask(struct core *core, const struct toystore_request *request, uint64_t conn,
                  ask_done_fn *done, uint64_t handle);
-/* Serves METHOD_SEAL: confirms, cancels or fences a snapshot time, or rereads the settings, and
+/* Serves METHOD_SEAL, one step of taking a snapshot: starts or stops keeping versions for its time
+ * (confirm, cancel), refuses further puts up to that time (fence), or rereads the settings. Then
  * replies. */
 void history_handle_seal(struct core *core, const struct rpc_request *request);
-/* Serves METHOD_PUBLISH: makes this process publish the changes that it has deferred. */
+/* Serves METHOD_PUBLISH: makes this process write its deferred changes, such as directory times, to
+ * the replicas before a snapshot. */
 void history_handle_publish(struct core *core, const struct rpc_request *request);
-/* Serves METHOD_BARRIER: flushes this node's disks, or verifies or releases its journal. */
+/* Serves METHOD_BARRIER, which makes a snapshot durable: flushes this node's disks, verifies that
+ * the writes in its journal are durable on enough replicas, or releases their entries. */
 void history_handle_barrier(struct core *core, const struct rpc_request *request);
 /* Rereads the settings, then replies with the report "moments", which lists the snapshots. */
 void history_handle_report(struct core *core, const struct rpc_request *request);
@@ -58,9 +62,10 @@ bool history_describe_gaps(const struct core *core, struct warning_line *ret);
  * remedy. Returns false if none is overdue. */
 bool history_describe_overdue(const struct core *core, struct warning_line *ret);
 
-/* Marks all listed snapshots as having gaps, once the settings can be written, even after a
- * restart. Call it when replicas have lost or merged versions of unknown keys, so that any snapshot
- * may have changed. The losses `outdated` and `accepted` need no call. */
+/* Marks all listed snapshots as possibly lacking versions, once the settings can be written, even
+ * after a restart. Call it when replicas have lost or merged versions of unknown keys, so that any
+ * snapshot may have changed. Losses with the cause `outdated` or `accepted` are noticed without a
+ * call. */
 void history_doubt_snapshots(struct core *core);
 
 /* Records the free space and the absent disks, which decide whether snapshots must expire early. */

@@ -25,8 +25,12 @@ typedef void history_done_fn(struct core *core, uint64_t handle, enum toystore_s
  * list it yet. */
 struct confirmed_time {
     uint64_t at_us;
-    uint64_t expires_us; /* monotonic time at which the entry expires, unless it is fenced first */
-    uint64_t fenced_at; /* number of the last settings read begun before the fence; 0: not fenced */
+    /* Monotonic time at which this node drops the upcoming snapshot's time, unless puts up to that
+     * time are refused (fenced) first. */
+    uint64_t expires_us;
+    /* Number of the last settings read begun before this node refused further puts up to `at_us`;
+     * 0: it does not yet. */
+    uint64_t fenced_at;
 };
 
 struct settings_cache {
@@ -36,15 +40,16 @@ struct settings_cache {
     uint64_t loaded_by; /* number of the read that returned `settings`, from 1; 0: none yet */
     /* Monotonic start times of the last read, and of the read that returned `settings`. */
     uint64_t asked_us, loaded_asked_us;
-    uint64_t joined_at; /* value of `reads` when this node last entered a layout */
+    uint64_t joined_at; /* number of settings reads begun when this node last entered a layout */
     /* Monotonic time until which this node may trust the setting "history is off"; 0: it does not
      * rely on that setting. */
     uint64_t off_until_us;
     uint64_t asked_clock_us; /* logical clock value that the last read sent to the replicas */
-    /* Logical time after which any full second may be a snapshot that `settings` lack; see struct
-     * retention. */
+    /* Logical time after which this node keeps the versions of every full second, because each may
+     * be a snapshot that `settings` lack; see struct retention. */
     uint64_t horizon_us;
-    /* True if the last read advanced the logical clock first, to move `horizon_us` ahead. */
+    /* True if the last settings read advanced the logical clock first, to move `horizon_us`
+     * ahead. */
     bool asked_for_horizon;
     bool reading;
     enum toystore_status status; /* outcome of the last read of the settings */
@@ -67,13 +72,15 @@ void settings_refresh(struct core *core, history_done_fn *done, uint64_t handle)
 const struct history_settings *settings_current(struct core *core);
 /* Returns true if no member has reported newer snapshot settings than the cached ones. */
 bool settings_are_newest(const struct core *core);
-/* Returns true if the plan's horizon should stay ahead of the clock, because this node has recent
- * writes that may be replaced soon. Older versions are kept for a minute's snapshot anyway. */
+/* Returns true if the horizon, the time after which the versions of every second are kept, should
+ * stay ahead of the clock, because this node has recent writes that may be replaced soon. Older
+ * versions are kept for a minute's snapshot anyway. */
 bool settings_need_horizon(const struct core *core);
 /* Rebuilds core->retention, which decides which old versions are kept, from the cached settings. */
 void settings_plan(struct core *core);
-/* Rebuilds the retention plan when a time that it relies on has passed, and renews its horizon at
- * the first write after a pause. */
+/* Recomputes which old versions are kept when a time that this relies on has passed. At the first
+ * write after a pause, also renews the horizon, the time after which the versions of every second
+ * are kept. */
 void settings_on_step(struct core *core);
 /* Stores `settings`, on the condition that the stored version is still the cached one. */
 void settings_put(struct core *core, const struct history_settings *settings, ask_done_fn *done,
@@ -101,15 +108,17 @@ void settings_updates_free(struct settings_updates *updates);
 /* ---- seal.c: the steps that go to all storage nodes ---- */
 
 struct seal_outcome {
-    size_t asked, done;       /* numbers of nodes that were asked, and that answered OK */
-    size_t too_late;          /* number of nodes that refused a SEAL_CONFIRM as too late */
-    struct obstacle absent;   /* a node that gave no usable answer, and why; member 0: none */
-    struct obstacle unfenced; /* reason why `fenced` is false */
-    node_id clock_ahead;      /* a node whose wall clock is over 5 s ahead of the cluster's, or 0 */
-    uint64_t highest_us;      /* highest logical timestamp in the replies */
-    uint32_t layout;          /* newest layout number in the replies */
-    /* True if every write quorum includes a node that answered OK, and no sloppy put is
-     * undelivered. */
+    size_t asked, done; /* numbers of nodes that were asked, and that answered OK */
+    /* Number of nodes that refused an upcoming snapshot's time (SEAL_CONFIRM) as too late. */
+    size_t too_late;
+    struct obstacle absent; /* a node that gave no usable answer, and why; member 0: none */
+    /* Reason why puts up to the snapshot time are still possible (`fenced` is false). */
+    struct obstacle unfenced;
+    node_id clock_ahead; /* a node whose wall clock is over 5 s ahead of the cluster's, or 0 */
+    uint64_t highest_us; /* highest logical timestamp in the replies */
+    uint32_t layout;     /* newest layout number in the replies */
+    /* True if no further put can enter the snapshot: every write quorum includes a node that
+     * answered OK, and no sloppy put is undelivered. */
     bool fenced;
 };
 
@@ -117,8 +126,9 @@ struct seal_outcome {
 node_id *seal_members(struct core *core, bool reachable, size_t *ret_count);
 void seal_send(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
                uint64_t handle);
-/* Sends the Seal `step` to all storage nodes like seal_send(), but runs the audit before a fence;
- * see audit_covers(). */
+/* Sends one `step` of taking the snapshot at `at_us` to all storage nodes, like seal_send(). Before
+ * a step that closes the snapshot to puts (a fence), has the replicas agree on its contents, unless
+ * audit_covers() it already. */
 void seal_round(struct core *core, enum seal_step step, uint64_t at_us, members_done_fn *done,
                 uint64_t handle);
 struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers,
@@ -134,8 +144,9 @@ typedef void barrier_done_fn(struct core *core, uint64_t at_us, const struct obs
 
 void barriers_init(struct pool *barriers);
 void barriers_free(struct pool *barriers);
-/* Makes the contents of the sealed snapshot `at_us` as durable as an fsync would. Calls `done`
- * once, within SYNC_TIMEOUT_MS and a few seconds, and never before it returns. */
+/* Makes the contents of the snapshot `at_us`, which can no longer change, as durable as an fsync
+ * would. Calls `done` once, within SYNC_TIMEOUT_MS and a few seconds, and never before it
+ * returns. */
 void barrier_begin(struct core *core, uint64_t at_us, barrier_done_fn *done);
 /* Returns the nodes that may have acknowledged a recent write: those of the live layouts, and
  * former ones that are still running. The caller frees the array. */
@@ -156,15 +167,17 @@ struct history_call {
     struct timer timer;
     uint64_t time_us, at_us; /* the snapshot's time as the user names it, and its logical time */
     uint64_t forgets; /* for a read, a counter of `history --forget` runs when the read began */
-    /* Until when a read waits for its snapshot to be sealed, or a Seal request for sloppy puts to
-     * be settled. */
+    /* Until when a read waits for its snapshot to become final, or a Seal request for the Paxos
+     * rounds of sloppy puts. */
     uint64_t wait_until_us;
     /* A read's result, held back until the settings have been rechecked. */
     struct call_result *result;
     pool_handle hold;
-    /* For a Barrier request, the position in the journal of recent writes. */
+    /* For a Barrier request, the position in the journal of recent writes up to which they must be
+     * durable. */
     struct journal_mark mark;
-    struct list link; /* link in a list of struct verify */
+    /* Link in a list of Barrier requests that await verification (struct verify). */
+    struct list link;
 };
 
 /* Allocates the state of a client's request. If too many are in progress, returns NULL, and `done`,
@@ -191,13 +204,15 @@ void snapshot_read(struct core *core, struct history_call *call,
 
 struct takes {
     struct list queue;
-    void (*on_published)(struct core *core); /* callback of the running deferred_publish_all() */
+    /* Called once the members have written their deferred changes (deferred_publish_all()). */
+    void (*on_published)(struct core *core);
 };
 
 void take_snapshot(struct core *core, struct history_call *call, struct slice name, uint64_t conn);
 void takes_free(struct takes *takes);
-/* Asks all live members to publish their deferred changes, such as directory times. Calls `done`
- * once, never before it returns, also if a member does not answer. One call may run at a time. */
+/* Asks all live members to write their deferred changes, such as directory times, to the replicas.
+ * Calls `done` once, never before it returns, also if a member does not answer. One call may run at
+ * a time. */
 void deferred_publish_all(struct core *core, void (*done)(struct core *core));
 
 /* ---- snapshot_holds.c ---- */
@@ -206,9 +221,12 @@ struct local_hold {
     pool_handle handle;
     /* Holder's connection (0: this process), and the snapshot's logical time (0: not known yet). */
     uint64_t conn, at_us;
-    /* Snapshot time that the client asked for; 0: the hold was taken with the snapshot. */
+    /* Time of the snapshot that the client asked to keep from expiring; 0: the hold was created
+     * together with the snapshot. */
     uint64_t time_us;
-    bool outlasts_names; /* true to store the hold even if a name already keeps the snapshot */
+    /* True to store this hold against expiry even if the snapshot is named, and so is kept
+     * anyway. */
+    bool outlasts_names;
     enum history_refusal refusal;
 };
 
@@ -227,12 +245,15 @@ void holds_tick(struct core *core);
 
 struct keeper {
     bool busy;
-    uint64_t next_us; /* earliest monotonic time for the next attempt to seal a snapshot */
-    /* Time of the requested snapshot being sealed; 0: sealing an automatic one. */
+    /* Earliest monotonic time for the next attempt to finalize (seal) a snapshot. */
+    uint64_t next_us;
+    /* Time of the requested snapshot that is being finalized (sealed); 0: it is an automatic
+     * one. */
     uint64_t second_us;
     uint32_t layout; /* newest layout number when all nodes were asked to read the settings */
     struct history_clocks clocks;
-    struct stoppage stoppage; /* why the last attempt failed, while an automatic snapshot is due */
+    /* Why the last attempt to take the automatic snapshot that is due has failed. */
+    struct stoppage stoppage;
 };
 void keeper_tick(struct core *core);
 bool keeper_is_first(const struct core *core);
@@ -270,11 +291,13 @@ struct space {
             SURVEY_USED,   /* the survey led to snapshots being expired for space */
             SURVEY_IN_VAIN /* expiring snapshots would free too little in the full pools */
         } outcome;
-        /* For SURVEY_IN_VAIN, the bytes that the counters attributed to snapshots. */
+        /* Bytes counted as kept for snapshots when a measurement found expiry useless
+         * (SURVEY_IN_VAIN). */
         uint64_t counted_bytes;
     } last_survey;
     uint64_t expiring; /* snapshots that the running settings update expires for lack of space */
-    /* Snapshots that the running settings update expires for the history limit. */
+    /* Number of snapshots that the running settings update expires to meet the limit on their
+     * space. */
     uint64_t limiting;
 };
 void space_tick(struct core *core);
@@ -287,7 +310,8 @@ uint64_t space_kept_bytes(const struct core *core, const struct history_settings
 
 struct purge {
     enum { PURGE_IDLE, PURGE_SWEEPING, PURGE_COMPACTING } state;
-    /* history_settings.forget_serial of the running purge, and of the last completed one. */
+    /* Numbers (history_settings.forget_serial) of the `history --forget` being applied to this
+     * node's disk, and of the last completed one. */
     uint64_t serial, done_serial;
     uint64_t next_us; /* earliest monotonic time for a retry */
     char remains[300];
@@ -299,12 +323,14 @@ struct gaps {
     uint64_t found_us; /* time of the last snapshot in which a read found a version missing */
     /* Progress of marking all snapshots as incomplete; see history_doubt_snapshots(). */
     enum { DOUBT_NONE, DOUBT_DUE, DOUBT_MARKING } doubt;
-    /* Id and count of the last pending data loss that caused the marking. */
+    /* Id and count of the last pending data loss for which all snapshots were marked as
+     * incomplete. */
     uint64_t loss_id, loss_count;
 };
 #define META_HISTORY_DOUBT "history-doubt" /* stored while snapshots are yet to be marked */
 void gaps_tick(struct core *core);
-/* Calls history_doubt_snapshots() for each new pending loss that names no keys. */
+/* Marks all snapshots as incomplete (history_doubt_snapshots()) if there is a new pending data loss
+ * of unknown keys. */
 void gaps_watch_losses(struct core *core);
 void gaps_on_read(struct core *core, uint64_t at_us, struct slice key);
 

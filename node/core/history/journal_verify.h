@@ -13,10 +13,13 @@ struct history_call;
 struct verify_page;
 
 struct verify {
-    /* Barrier requests that the running journal walk serves, and those for the next. */
+    /* Requests to make a snapshot durable (Barrier) that the running walk of the write journal
+     * serves, and those for the next walk. */
     struct list waiting, next;
     struct journal_mark mark; /* journal position at which the running walk ends */
-    uint64_t at_us; /* latest snapshot that the running walk serves; 0 once that is released */
+    /* Time of the latest snapshot that the running journal walk verifies; 0 after
+     * verify_release(). */
+    uint64_t at_us;
     bool is_walking;
     uint64_t began_us;
     uint64_t squeezed_us; /* when a node that is short of space last accepted a repair */

@@ -21,7 +21,8 @@ struct page_key {
     struct slice row;
     struct journal_entry entry;
     enum { KEY_OPEN, KEY_VERIFIED, KEY_GIVEN_UP } state;
-    struct ballot ballot; /* ballot of the key's register; zero once a Sync has handled the key */
+    /* Paxos ballot of the key's record; zero once a Sync request has handled the key. */
+    struct ballot ballot;
     /* Copies or shards needed to read the chunk; 0: the record has all the data. */
     unsigned sources;
     bool has_sloppy, syncing;

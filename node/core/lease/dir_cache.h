@@ -13,8 +13,9 @@ void dir_cache_free(struct dir_cache *names);
 
 /* Whether the cache proves that the key is absent and has no recent tombstone. */
 bool dir_cache_is_absent(const struct core *core, struct slice key);
-/* Returns true if the key's entry is cached, with its kind, op, attributes and extra in *ret. The
- * kind is TOYSTORE_TOMBSTONE for a deleted entry. The extra is valid until the cache changes. */
+/* Returns true if the key's entry is cached, with its kind, op, attributes and `extra` bytes in
+ * *ret. The kind is TOYSTORE_TOMBSTONE for a deleted entry. The `extra` is valid until the cache
+ * changes. */
 bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret);
 /* Returns the key's encoded record, with its value, if this node has put it and the directory cache
  * still has it. Otherwise returns NULL. The blob is borrowed. */
@@ -41,8 +42,9 @@ void dir_cache_count_lookup(struct core *core, struct slice key, bool known);
 #define DIR_CACHE_RENEWAL (UINT64_MAX - 2)
 size_t dir_cache_prefetch_size(const struct core *core, struct slice key, uint64_t *ret_after);
 
-/* Registers a request for the listing page after cookie `after`. Returns the listing id for the
- * calls below, or 0 if the page is not to be cached. */
+/* Registers a request for the listing page after cookie `after`. Returns the id of the cached
+ * listing, which other dir_cache functions take as `listing`, or 0 if the page is not to be
+ * cached. */
 uint64_t dir_cache_page_begin(struct core *core, struct slice directory, uint64_t after);
 /* Returns the op id to send with the lease request. The replicas need not recall the lease for
  * later ops of this session. */

@@ -47,7 +47,7 @@ void grants_changed(struct core *core, struct slice key);
 size_t grant_recall(struct core *core, struct slice key, const struct op_id *writer,
                     rpc_done_fn *answered, uint64_t handle, uint64_t *ret_until_us);
 /* Frees the lease of `holder` on the key's directory, after it has confirmed the recall. Call this
- * from `answered` if the index is not 0, before grants_changed(). */
+ * from grant_recall()'s `answered` callback if its index is not 0, before grants_changed(). */
 void grant_recall_confirmed(struct core *core, struct slice key, node_id holder);
 
 /* Serves METHOD_RETURN_LEASES: frees the leases that only the named session has requested. */

@@ -51,7 +51,8 @@ struct key_cache_watch {
     const void *slot;
 };
 void key_cache_watch(struct core *core, struct slice key, struct key_cache_watch *watch);
-void key_cache_unwatch(struct key_cache_watch *watch); /* does nothing if it is not active */
+/* Stops waiting for a change of a key. Does nothing if `watch` is not active. */
+void key_cache_unwatch(struct key_cache_watch *watch);
 /* Counts a cache hit. Returns true if the key is in frequent use and its lease expires soon. The
  * caller should then renew the lease, so that no later get has to wait. */
 bool key_cache_count_hit(struct core *core, struct slice key);
@@ -84,7 +85,7 @@ const struct key_cache_put *key_cache_pending_touch(const struct core *core, str
  * the put may still be applied, in which case only other members get a recall. */
 void key_cache_put_end(struct core *core, struct key_cache_put *put, bool sure,
                        struct blob *record);
-/* Returns the list of pending puts. */
+/* Returns the list of this node's pending puts, as struct key_cache_put. */
 struct list *key_cache_puts(const struct core *core);
 /* Returns a sequence number after which each op of this session is pending or has a known
  * outcome. */

@@ -16,7 +16,8 @@ static inline bool acknowledged_has(const struct core *core, uint64_t id)
 {
     return lost_parts_have(acknowledged_list(core), id);
 }
-/* Returns the time since acknowledged_exchange() last ended, or UINT64_MAX if it never has. */
+/* Returns the time since the last exchange with the cluster's list of acknowledged losses
+ * (acknowledged_exchange()) ended, or UINT64_MAX if none has. */
 uint64_t acknowledged_age_ms(const struct core *core);
 bool acknowledged_is_busy(const struct core *core);
 

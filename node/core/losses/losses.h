@@ -42,7 +42,8 @@ void losses_read(struct core *core, const struct toystore_request *request, ask_
 
 /* Queues a data loss like losses_add(), but without logging it. */
 void losses_keep(struct core *core, enum loss_cause cause, struct slice path, const char *reason);
-/* Takes over the pending losses of an earlier process. */
+/* Queues the data losses in `list`, which an earlier process found but could not add to the
+ * cluster's record. */
 void losses_adopt(struct core *core, const struct loss_list *list);
 struct status_report;
 /* Adds the numbers of losses to the status report. Schedules a reread of the record of losses for
@@ -57,7 +58,8 @@ const struct loss_list *losses_pending(const struct core *core);
 /* Returns the cluster's record of losses as it was last read, or NULL if no read has succeeded
  * yet. */
 const struct loss_list *losses_recorded(const struct core *core);
-/* These return the state of acknowledged_losses.c and of torn_file_list.c. */
+/* These return this node's cached lists of acknowledged losses (acknowledged_losses.c) and of files
+ * torn by a power cut (torn_file_list.c). */
 struct acknowledged *losses_acknowledged(const struct core *core);
 struct torn_list *losses_torn(const struct core *core);
 /* Returns true if enough replicas of the record of losses are alive to update it. */

@@ -26,7 +26,7 @@ void forks_free(struct forks *forks);
 void forks_restore(struct core *core, struct slice key, struct slice value);
 
 /* Adds the other nodes' lists of process starts (META_ANCESTRIES) to `batch`, if they have changed.
- * The same batch must store those nodes' progress counters. */
+ * The same batch must store those nodes' write counters (rollback_detection.h). */
 void forks_put(const struct core *core, struct batch *batch);
 
 /* Records that this run of the node has stored user data. Call it before each such write, except in
@@ -43,13 +43,13 @@ struct wire_list forks_describe(const struct core *core, node_id receiver, struc
 /* The fields of a Hello or its reply that reveal forks. An older member sends no `ancestries`. */
 struct fork_greeting {
     node_id from;
-    /* The progress counters of this node that the sender remembers. */
+    /* This node's write counters, which reveal rollbacks, as the sender remembers them. */
     struct node_progress remembered;
     struct wire_list ancestries;
 };
 
 /* Calls core->hooks->forked for each node that, by this Hello handshake, has served from a
- * rolled-back data directory. Call it before the Hello updates any progress counters. */
+ * rolled-back data directory. Call it before the Hello updates any write counters. */
 void forks_hear(struct core *core, const struct fork_greeting *greeting);
 /* Saves the list of the sender's process starts from its Hello. Call it after progress_hear(). */
 void forks_remember(struct core *core, const struct fork_greeting *greeting);

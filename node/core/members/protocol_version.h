@@ -8,7 +8,7 @@
 #include "wire/messages.h"
 
 void protocol_init(struct core *core);
-/* Sets the versions that were loaded from the data directory. */
+/* Sets the lowest accepted and the active protocol version, as loaded from the data directory. */
 void protocol_restore(struct core *core, uint32_t lets_in, uint32_t agreed);
 /* Whether the cluster's active protocol version has the feature `what`, so all members support
  * it. */

@@ -24,7 +24,7 @@ void progress_restore(struct core *core, struct slice key, struct slice value);
 void progress_new_start(struct core *core, bool lost_unsynced, struct batch *batch);
 /* Starts the periodic advance of the counters by which peers detect a rollback of this node. */
 void progress_start(struct core *core);
-/* Adds the progress counters of this node and of its peers to `batch`. */
+/* Adds this node's and its peers' write counters, which reveal rollbacks, to `batch`. */
 void progress_put(const struct core *core, struct batch *batch);
 /* Schedules an advance of the write counters that reveal rollbacks. Call it before each data commit
  * (`durable`: with fsync). Returns that commit's callback, which then runs `resume`. */
@@ -35,12 +35,13 @@ bool progress_is_one_process(uint64_t start, uint64_t other);
 
 /* Returns this node's stored write counters, by which peers detect rollbacks; zero for a client. */
 struct node_progress progress_own(const struct core *core);
-/* Returns the progress counters that this node remembers of a member; all zero if it has none. */
+/* Returns a member's write counters, which reveal rollbacks, as this node remembers them; all zero
+ * if it has none. */
 struct node_progress progress_of(const struct core *core, node_id id);
 
-/* Records the progress counters `theirs` that a member has sent. `confirmed` has the earlier
- * counters that the same message confirms, or zeros. Returns true if `theirs` do not continue the
- * remembered ones, and the caller should send the member a Hello to check for a rollback. */
+/* Records the write counters `theirs` that a member has sent. `confirmed` has the earlier counters
+ * that the same message confirms, or zeros. Returns true if `theirs` do not continue the remembered
+ * ones, and the caller should send the member a Hello to check for a rollback. */
 bool progress_hear(struct core *core, node_id from, struct node_progress theirs,
                    struct node_progress confirmed);
 /* Checks for a rollback, given the write counters that the peer `from` (newest layout: `layout`)
@@ -57,7 +58,8 @@ bool progress_is_unrecovered(const struct core *core, struct node_progress progr
  * their number. *ret_forgotten_syncs is the highest `syncs` of all older runs. */
 size_t progress_last_starts(const struct core *core, struct node_progress *ret, size_t max,
                             uint64_t *ret_forgotten_syncs);
-/* Returns true if a member has confirmed this node's counters, and none has shown a rollback. */
+/* Returns true if a member has confirmed this node's write counters, and none has shown a
+ * rollback. */
 bool progress_is_confirmed(const struct core *core);
 /* Returns true if a member has shown that this process started on a rolled-back data directory. */
 bool progress_is_behind(const struct core *core);

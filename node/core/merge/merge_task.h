@@ -44,16 +44,20 @@ enum merge_task_result { TASK_DONE, TASK_LOST, TASK_REPEAT, TASK_WAITS };
 
 /* The state of merge_completion_receipt.c that outlasts a task. */
 struct merge_receipts {
-    bool is_due; /* true while the timer `busy` is set */
+    /* True while the timer `busy` is set, which puts a receipt that this node is still merging. */
+    bool is_due;
     struct timer busy;
-    node_id awaited;      /* node whose receipt the last TASK_WATCH waited for */
-    struct op_id version; /* version of the receipt of `awaited`, as last read */
+    /* Node whose receipt, the record that its merge tasks are done, the last TASK_WATCH waited
+     * for. */
+    node_id awaited;
+    /* Version of the awaited node's record of merge progress (receipt), as last read. */
+    struct op_id version;
     uint64_t silent_since_us;
 };
 
 struct merge_receipts *merge_receipts(const struct core *core);
-/* Starts to put an empty receipt periodically, which shows the other replicas that this node is
- * still working on its merge tasks. */
+/* Starts to put an empty merge progress record (receipt) periodically, which shows the other
+ * replicas that this node is still working on its merge tasks. */
 void merge_receipt_note_busy(struct core *core);
 /* Stores a merge task that gives `winner`, which is at `key`, the mode and owner of `loser` if
  * those should prevail. Records a loss if it is unknown which should. */
@@ -75,8 +79,8 @@ void merge_task_note_progress(struct core *core);
 /* Calls merge_task_retry() and returns true, unless the status is OK, NOT_FOUND or CONFLICT. */
 bool merge_task_has_failed(struct core *core, const struct toystore_result *result);
 
-/* These read `key` from a strict quorum, and write it durably if its current version is `over`
- * (zero: if it has none), for the running merge task. */
+/* For the running merge task, merge_task_get() reads `key` from a strict quorum, and
+ * merge_task_put() writes it durably if its current version is `over` (zero: if it has none). */
 void merge_task_get(struct core *core, struct slice key, ask_done_fn *done);
 void merge_task_put(struct core *core, struct slice key, const struct version *version,
                     struct toystore_op over, ask_done_fn *done);
@@ -93,7 +97,8 @@ struct op_id merge_sibling_op(const struct merge_task *task);
 void merge_sibling_put(struct core *core, struct slice key,
                        const struct toystore_attributes *attributes);
 
-/* The entry points of the kinds of merge task. Each starts `task`, which is the current one. */
+/* Each starts the current `task` of one kind (enum merge_task_kind). merge_directory_begin() starts
+ * the tasks that repair a directory's names after a merge. */
 void merge_directory_begin(struct core *core, struct merge_task *task);
 void merge_cycle_begin(struct core *core, struct merge_task *task);
 void merge_record_begin(struct core *core, struct merge_task *task);

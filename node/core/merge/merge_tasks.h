@@ -22,7 +22,8 @@ node_id merge_tasks_awaited(const struct core *core);
  * loss. Call it before a merge replaces `loser` with `winner` at `key`.
  *
  * If `winner` is NULL, the replica `loser->node` has already replaced the version. `loser` then has
- * only its op, and one cover with the era of the merge. */
+ * only its op, and one cover (version vector entry) with the era (layout and epoch) of the
+ * merge. */
 void merge_tasks_on_displaced(struct core *core, struct slice key, const struct version *winner,
                               const struct version *loser);
 /* Stores a task that checks whether a merge has made a directory its own ancestor. `key` is that of

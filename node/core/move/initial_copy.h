@@ -25,7 +25,7 @@ static inline void partition_set_put(struct partition_set *set, uint32_t partiti
     set->bits[partition / 8] = (uint8_t)(has ? others | bit : others);
 }
 
-/* Returns the set's bitmap, as long as a cluster of `count` partitions needs it. */
+/* Returns the set's bitmap, cut to the bytes that `count` partitions need. */
 static inline struct slice partition_set_bytes(const struct partition_set *set, uint32_t count)
 {
     return slice_of(set->bits, (count + 7) / 8);
@@ -40,7 +40,8 @@ static inline bool partition_set_decode(struct slice bytes, struct partition_set
     return true;
 }
 
-/* initial_copy.c: the receiver */
+/* initial_copy.c: the receiver. Allocates the state of the bulk copy of this node's new
+ * partitions. */
 struct initial_copy *initial_copy_new(void);
 void initial_copy_free(struct initial_copy *copy);
 /* Loads the position (META_INITIAL_COPY) of an interrupted bulk copy of new partitions. */
@@ -50,7 +51,7 @@ void initial_copy_step(struct core *core);
 /* Returns true if the partition's bulk copy is unfinished, so that its catch-up should wait. */
 bool initial_copy_is_pending(struct core *core, uint32_t partition);
 
-/* initial_copy_serve.c: the source */
+/* initial_copy_serve.c: the source. Initializes the pool of bulk copy requests that it serves. */
 void copy_serves_init(struct pool *serves);
 void copy_serves_free(struct pool *serves);
 void initial_copy_handle(struct core *core, const struct rpc_request *request);

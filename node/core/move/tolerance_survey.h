@@ -27,7 +27,8 @@ struct survey_result {
     struct survey_finding recovering;
     struct survey_finding stuck;    /* a node that lacks chunks which it cannot fetch now */
     struct survey_finding fetching; /* a node that lacks chunks which it has yet to request */
-    /* A fetching node of an old protocol version, whose chunks may instead be on an absent disk. */
+    /* A node of an old protocol version that reports chunks yet to fetch, which may instead be on
+     * an absent disk. */
     struct survey_finding older;
     /* A node whose copies do not count, because it may be removed too. */
     struct survey_finding removed;
@@ -41,15 +42,15 @@ enum survey_depth {
 
 typedef void survey_done_fn(struct core *core, uint64_t handle, const struct survey_result *result);
 
-/* Surveys all nodes but `leaver`, which is about to be removed, or 0. Calls `done` exactly once,
- * never before it returns. Returns false, and calls nothing, without a layout or with too many
- * surveys. */
+/* Asks all storage nodes which data they have, to compute the fault tolerance. Leaves out `leaver`,
+ * which is about to be removed, or 0. Calls `done` exactly once, never before it returns. Returns
+ * false, and calls nothing, without a layout or with too many surveys. */
 bool survey_start(struct core *core, enum survey_depth depth, node_id leaver, survey_done_fn *done,
                   uint64_t handle);
 
-/* At a node that answers a survey: notes that `leaver`, unless it is 0, may be removed shortly.
- * Appends to `ids` the members of live layouts that are removed or may be, and returns their
- * number. */
+/* At a node that answers a fault tolerance survey: notes that `leaver`, unless it is 0, may be
+ * removed shortly. Appends to `ids` the members of live layouts that are removed or may be, and
+ * returns their number. */
 uint32_t survey_note_removal(struct core *core, node_id leaver, struct buf *ids);
 
 struct surveys *surveys_new(void);

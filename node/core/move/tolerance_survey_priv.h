@@ -26,12 +26,14 @@ struct surveyed_node {
     /* The node's missing chunks: those that it cannot fetch now, and those not yet requested. */
     uint64_t stuck, untried;
     bool may_be_removed, is_hinted, is_full;
-    struct slice entries; /* unread per-partition states of an ANSWER_FULL, while it is parsed */
+    /* Unread per-partition states in the node's reply (ANSWER_FULL), while that is parsed. */
+    struct slice entries;
 };
 
 struct surveyed_partition {
-    struct replica_evidence known; /* the replicas' states, except `answering` and `has_bodies` */
-    struct view view;              /* newest view of the partition that a replica has reported */
+    /* The replicas' reported states; its fields `answering` and `has_bodies` are not set. */
+    struct replica_evidence known;
+    struct view view;  /* newest view of the partition that a replica has reported */
     uint64_t *buckets; /* for each replica, a bit mask of the Merkle buckets found equal; or NULL */
 };
 
@@ -49,7 +51,7 @@ struct survey {
     uint64_t began_us, asked_us;
     struct timer pause;
     /* tolerance_survey_compare.c */
-    unsigned rounds;
+    unsigned rounds; /* number of finished rounds of Merkle tree comparisons */
     uint32_t next_partition, open_calls;
 };
 
@@ -76,7 +78,8 @@ bool survey_is_current(const struct core *core, const struct survey *survey);
 /* Returns the mask of the replicas that have answered under the survey's layouts, and whose copies
  * count. */
 uint32_t survey_answering(const struct survey *survey, const struct electorate *electorate);
-/* Records in `survey` the nodes' replies to the RPC method Missing. */
+/* Records in `survey` the nodes' replies to the RPC method Missing, which reports the data that
+ * they lack. */
 void survey_absorb(struct core *core, struct survey *survey, const struct rpc_answer *answers,
                    size_t count);
 struct survey_result survey_evaluate(const struct core *core, const struct survey *survey);

@@ -15,13 +15,15 @@ enum { OUTBOX_DEADLINE_MS = 5000 };
 
 struct outbox_kind {
     enum outbox_id id;
-    const char *key;      /* key of the shared record */
+    const char *key;      /* key of the cluster-wide record to which the entries are added */
     const char *meta_key; /* key of the pending entries in the node's own store */
-    unsigned gather_ms; /* delay before a delivery, so that the entries of one event go together */
-    /* The pauses after a delivery that lost a race or was overtaken by new entries, and after one
-     * that failed. Each lasts up to twice as long. */
+    /* Delay before entries are added to the shared record, so that the entries of one event go
+     * together. */
+    unsigned gather_ms;
+    /* The pauses after an update of the shared record that lost a race or was overtaken by new
+     * entries, and after one that failed. Each lasts up to twice as long. */
     unsigned again_ms, retry_ms;
-    bool rereads; /* true if a delivery ends with another read of the record */
+    bool rereads; /* true if the shared record is read again after each update */
 
     /* Appends the entries to `out`, encoded for the node's own store; nothing if there are none. */
     void (*encode)(struct core *core, struct buf *out);

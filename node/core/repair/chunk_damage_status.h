@@ -18,8 +18,9 @@ struct body_counts {
     /* Part of `to_fetch` that waits: a node did not answer, or the disks are full. */
     uint64_t blocked;
     uint64_t unverified; /* chunks that are not in `missing`, but that a disk may have lost */
-    uint64_t undrained;  /* part of `unverified` that is on a disk whose drain has stalled */
-    uint64_t unneeded;   /* incomplete chunks that no file refers to; not in `missing` */
+    /* Possibly lost chunks (part of `unverified`) on a disk whose drain has stalled. */
+    uint64_t undrained;
+    uint64_t unneeded; /* incomplete chunks that no file refers to; not in `missing` */
 };
 
 struct body_status *body_status_new(void);
@@ -34,7 +35,7 @@ struct body_counts body_status_counts(const struct core *core);
 bool body_status_has_bad_sectors(const struct core *core);
 
 /* Returns the number of bodies that do not count as durable copies, because their device is
- * failing. It is at least 1 for the data directory, which has all records. */
+ * failing. A failing data directory counts as at least 1, because it has all records. */
 uint64_t body_status_on_failing_devices(const struct core *core);
 
 /* Returns true if this node's store can be measured with disk_room(): the node has started, and its

@@ -10,7 +10,8 @@ enum { FILLER_LOST_MAX = 1024, FILLER_UNREADABLE_MAX = 16384 };
 
 struct filler_status {
     uint64_t filled; /* chunk bodies fetched since the node started */
-    /* Durability mark of the last fetched body; see core/replica/repair_data_flush.h. */
+    /* Sequence number by which received_is_durable() shows whether the last fetched chunk data is
+     * on disk; see core/replica/repair_data_flush.h. */
     uint64_t filled_mark;
     uint64_t passes; /* number of finished passes over the missing chunk bodies */
     uint64_t lost;   /* chunks of the last pass that no storage node had, although all answered */
@@ -20,8 +21,8 @@ struct filler_status {
      * lost. */
     uint64_t skipped;
     uint64_t acknowledged; /* part of `skipped` whose loss an administrator has acknowledged */
-    /* Chunks of the last pass that have a spare copy, and whose fetch would make snapshots
-     * expire. */
+    /* Chunks of the last pass that have more copies elsewhere than a read needs, and whose fetch
+     * would make snapshots expire. */
     uint64_t paused;
     /* Chunks of the last pass that no file needs; see enum chunk_need. */
     uint64_t unpublished, abandoned;
@@ -41,30 +42,33 @@ void filler_wake(struct core *core);
 /* Starts a pass over the missing chunk bodies at once, or as soon as the current one ends, as for
  * `toystore repair`. */
 void filler_retry(struct core *core);
-/* Like filler_retry(), after a change of the list of acknowledged lost parts. */
+/* Starts a pass over the missing chunks like filler_retry(), after the list of acknowledged losses
+ * has changed. */
 void filler_on_acknowledged(struct core *core);
 /* Fetches the missing body of the chunk `key` before the others, because an fsync or a snapshot
  * waits for it. The fetch still pauses before it would make snapshots expire, unless the chunk has
  * no spare copy. */
 void filler_hurry(struct core *core, struct slice key);
 void filler_on_report(struct core *core, const struct body_report *report);
-/* Call this when `member` is alive, because it may supply missing chunks. */
+/* Retries the chunks that could not be fetched, if any. Call this when `member` is alive, because
+ * it may supply them. */
 void filler_on_member(struct core *core, const struct member *member);
 
 struct filler_status filler_status(const struct core *core);
-/* Returns the key of one of the first FILLER_LOST_MAX bodies that filler_status.lost counts, or an
- * empty slice after the last. The slice is valid until the next event. */
+/* Returns the key of one of the first FILLER_LOST_MAX chunks that no node had (filler_status.lost),
+ * or an empty slice after the last. The slice is valid until the next event. */
 struct slice filler_lost_key(const struct core *core, size_t index);
 /* Returns the key of a needed body that the last pass could not fetch, or an empty slice. */
 struct slice filler_waiting_key(const struct core *core);
-/* Like filler_lost_key(), for the bodies that no node had in the last pass, even on an absent disk,
- * including those of deleted chunks, unless their loss is acknowledged. At most
- * FILLER_UNREADABLE_MAX are listed. */
+/* These count and return the keys of the chunks whose data no node had in the last pass, even on an
+ * absent disk, including those of deleted chunks, unless their loss is acknowledged. At most
+ * FILLER_UNREADABLE_MAX are listed; the keys are returned as by filler_lost_key(). */
 size_t filler_unreadable_count(const struct core *core);
 struct slice filler_unreadable_key(const struct core *core, size_t index);
 /* Returns the id (rules/lost_parts.h) of the unreadable chunk with this index. */
 uint64_t filler_unreadable_id(const struct core *core, size_t index);
-/* Returns the ids of the bodies that filler_status.acknowledged counts, not sorted. */
+/* Returns the ids of the missing chunks whose loss is acknowledged (filler_status.acknowledged),
+ * not sorted. */
 struct slice filler_acknowledged_ids(const struct core *core);
 
 #endif

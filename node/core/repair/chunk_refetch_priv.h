@@ -54,7 +54,8 @@ struct filler {
     uint32_t layout;           /* newest layout number at the body store's last report */
     /* Count of the events that make the status outdated (filler_status.is_outdated). */
     uint64_t changes;
-    /* Value of `changes` when this pass began, and when the last finished pass began. */
+    /* Count of status-changing events (`changes`) when this pass began, and when the last finished
+     * pass began. */
     uint64_t pass_changes, judged_changes;
     /* Whether another pass was requested during this one. */
     enum { AGAIN_NO, AGAIN_SOON, AGAIN_NOW } again;
@@ -66,10 +67,12 @@ struct filler {
 /* Fetches and stores one missing chunk. Calls fill_end() or fill_fail() after it has returned. */
 void fill_fetch(struct core *core, struct fill *fill);
 
-/* Both end the fetch of a missing chunk and free `fill`; fill_fail() if no node supplied it. */
+/* fill_end() ends the fetch of a missing chunk, and frees `fill`. fill_fail() does the same if no
+ * node supplied the chunk. */
 void fill_end(struct core *core, struct fill *fill);
 void fill_fail(struct core *core, struct fill *fill);
-/* These record a chunk that repair could not fetch, as unreadable or as waiting, for reports. */
+/* For reports, filler_note_unreadable() records a chunk that no node had, and filler_note_waiting()
+ * a needed chunk that could not be fetched yet. */
 void filler_note_unreadable(struct filler *filler, const struct fill *fill);
 void filler_note_waiting(struct filler *filler, struct blob *key);
 /* Returns true, and counts the chunk, if an administrator has acknowledged its loss. Every node was

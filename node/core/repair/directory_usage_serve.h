@@ -13,7 +13,8 @@ struct sum_serves {
 };
 struct sum_serves *sum_serves_new(void);
 void sum_serves_free(struct sum_serves *serves);
-/* Initialize and free the pool of METHOD_STORED requests (file_sizes_serve.c). */
+/* These initialize and free the pool of requests for file sizes (METHOD_STORED,
+ * file_sizes_serve.c). */
 void stored_serves_init(struct pool *pool);
 void stored_serves_free(struct pool *pool);
 

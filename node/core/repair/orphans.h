@@ -33,15 +33,16 @@ struct unfetched {
 struct orphans *orphans_new(void);
 void orphans_free(struct orphans *orphans);
 
-/* Adds a chunk to the next examination, and takes a reference to its key. Returns false if it
- * cannot be examined: there are too many, or an older member cannot be asked for open files. */
+/* Queues an unfetchable chunk for orphans_examine(), which decides whether it is needed, and takes
+ * a reference to its key. Returns false if the chunk cannot be examined: there are too many, or an
+ * older member cannot be asked for open files. */
 bool orphans_add(struct core *core, const struct unfetched *chunk);
 
 /* Receives the chunks from orphans_add(), each with its `need` set. The array is borrowed. */
 typedef void orphans_done_fn(struct core *core, const struct unfetched *chunks, size_t count);
-/* Decides which of the chunks from orphans_add() are needed. Call it at the end of every pass of
- * the filler. Returns false if no chunk was added. Otherwise it calls `done` exactly once, never
- * before it returns. */
+/* Decides which of the chunks from orphans_add() are needed. Call it at the end of every pass that
+ * fetches missing chunks. Returns false if no chunk was added. Otherwise it calls `done` exactly
+ * once, never before it returns. */
 bool orphans_examine(struct core *core, orphans_done_fn *done);
 
 #endif

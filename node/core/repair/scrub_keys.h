@@ -25,14 +25,14 @@ struct scrub_keys {
     struct blob *gap_from, *gap_to;
 };
 
-/* Frees the keys, and leaves the state SCRUB_KEYS_NONE. */
+/* Resets the scrub's progress in key order to SCRUB_KEYS_NONE, and frees its stored positions. */
 void scrub_keys_clear(struct scrub_keys *keys);
 /* Notes that `count` more records have been read, up to and including `last`. */
 void scrub_keys_advance(struct scrub_keys *keys, struct slice last, size_t count);
-/* Skips a corrupt range after a scan from keys->next has failed: moves `next` past a prefix that is
- * one byte shorter, or clears `keys` if there is none. */
+/* Skips a corrupt range after a scan from keys->next has failed: moves `next` past all keys that
+ * share all but its last byte, or clears `keys` if no key can follow those. */
 void scrub_keys_skip(struct scrub_keys *keys);
-/* Returns true if the scan has ended, and has not skipped this key. */
+/* Returns true if the scrub's scan in key order has ended, and has not skipped this key. */
 bool scrub_keys_cover(const struct scrub_keys *keys, struct slice key);
 bool scrub_keys_cover_all(const struct scrub_keys *keys);
 

@@ -9,8 +9,9 @@
 /* Asks the chunk's other replicas whether they keep its body, and calls `done` with their answers.
  * Returns false, and does not call `done`, if none of them is alive. */
 bool spare_copies_ask(struct core *core, struct slice key, members_done_fn *done, uint64_t handle);
-/* Returns true if the answers to spare_copies_ask() confirm more bodies than are needed to read the
- * chunk with this encoded head. A node that has not answered counts as having none. */
+/* Returns true if the answers to spare_copies_ask() confirm more copies or shards than are needed
+ * to read the chunk with the encoded metadata `head`. A node that has not answered counts as having
+ * none. */
 bool spare_copies_exist(struct slice head, const struct rpc_answer *answers, size_t count);
 /* Returns true if a replica that spare_copies_ask() queried was busy, or has a newer view, which
  * this call adopts. That replica may well have the body, so the question must be repeated before

@@ -8,7 +8,8 @@
 struct survey_serves *survey_serves_new(void);
 void survey_serves_free(struct survey_serves *serves);
 
-/* Serves the RPC method Missing, in the form of any protocol version. */
+/* Serves the RPC method Missing, which reports the data that this node lacks, in the form of any
+ * protocol version. */
 void survey_handle(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -20,8 +20,9 @@ struct accept_facts {
     bool is_own;            /* true if this node is the coordinator of the accept */
 };
 
-/* Returns true if a deletion may depend on the accept, and the other replicas that are reachable
- * and not full are no quorum. Its batch is then a BATCH_UNBLOCKS. */
+/* Returns true if this replica must store the Paxos `accept` even on a full disk: a deletion may
+ * depend on it, and the other replicas that are reachable and not full are no quorum. The accept's
+ * batch is then a BATCH_UNBLOCKS, which may use reserved space. */
 bool full_replica_must_accept(const struct core *core, const struct accept_facts *accept);
 
 /* Returns a mask of the replicas whose disks are full, as gossip or a recent refusal has shown. Bit

@@ -19,10 +19,11 @@ struct listing_query {
     enum listing_view view;
     struct slice directory;
     /* The page begins after this readdir cookie and `name` or, without a name, at the cookie. In
-     * LISTING_BY_POSITION, it begins at the position `name`. */
+     * LISTING_BY_POSITION, it begins at the sort key (position) `name`. */
     uint64_t cookie;
     struct slice name;
-    struct slice prefix; /* LISTING_BY_POSITION lists only the positions with this prefix */
+    /* LISTING_BY_POSITION lists only the entries whose sort key (position) has this prefix. */
+    struct slice prefix;
     size_t limit;
     bool may_stop; /* true if the page may end early, after skipping many removed rows */
 };
@@ -32,8 +33,8 @@ struct listing_page {
         status; /* OK, IO, BUSY, or NO_METHOD while the index's sorted range is incomplete */
     const struct listing *entries;
     size_t count;
-    /* True if more entries may follow `stop`, or without it, the page's last entry, which then
-     * exists. */
+    /* True if more entries may follow this page. The page then has a `stop`, or at least one
+     * entry. */
     bool has_more;
     /* If the page has ended early, the cookie and name up to which it is complete; otherwise
      * NULL. */

@@ -22,17 +22,22 @@ struct journal_entry {
      * write without a request. */
     bool is_old;
     uint32_t layout; /* number of the newest layout when the entry was made; 0: unknown */
-    bool is_copy;    /* true if the put may have been acknowledged in an earlier layout */
+    /* True for a chunk copied from another replica, whose put may have been acknowledged in an
+     * earlier layout. */
+    bool is_copy;
 };
 
 struct journal {
-    uint64_t floor_ms;      /* lowest timestamp that a new entry may get */
-    uint64_t first_mark_ms; /* time of this run's first journal_mark(); 0: none yet */
+    uint64_t floor_ms; /* lowest timestamp that a new entry may get */
+    /* Time of the first journal position taken (journal_mark()) since the node started; 0: none
+     * yet. */
+    uint64_t first_mark_ms;
     /* Entries before this time are deleted; 0: some of earlier runs may remain. */
     uint64_t dropped_ms;
-    /* Latest mark passed to journal_release(); ms is 0 if none in this run. */
+    /* Latest position before which all writes are known to be durable (journal_release()); ms is 0
+     * if none in this run. */
     struct journal_mark released;
-    /* Mark whose old entries a scan is deleting; ms is 0 if no scan runs. */
+    /* Journal position before which a scan is deleting old entries; ms is 0 if no scan runs. */
     struct journal_mark dropping;
     uint64_t written_ms; /* timestamp of the latest entry */
 };
@@ -52,9 +57,10 @@ bool journal_decode(const struct core *core, struct journal_mark mark, struct sl
 
 /* Notes that all acknowledged writes before `mark` are durable on enough replicas, and deletes the
  * old ones among their entries in the background. A younger entry stays, because its put may have
- * been in progress. Ignores a mark of another start. */
+ * been in progress. Ignores a mark from another run of the node. */
 void journal_release(struct core *core, struct journal_mark mark);
-/* Returns true if journal_release() has accepted a mark since the node started. */
+/* Returns true if journal_release() has declared any journaled writes durable since the node
+ * started. */
 bool journal_was_released(const struct core *core);
 /* Returns true if the journal may have entries. */
 bool journal_has_entries(const struct core *core);

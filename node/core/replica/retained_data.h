@@ -29,8 +29,8 @@ void retained_restore(struct core *core, struct slice meta_key, struct slice val
  * the earliest time of its deletion, so the fact reaches every later replica. Returns OK, or
  * INVALID for a malformed record. */
 enum toystore_status retained_immutable(struct core *core, struct replica_work *work);
-/* Returns true if the stored record is a chunk that a snapshot shows before the deletion in
- * work->incoming. Changes nothing. */
+/* Returns true if the stored record is a chunk that must be kept for a snapshot, despite the
+ * deletion in work->incoming. Changes nothing. */
 bool retained_keeps_chunk(const struct core *core, struct replica_work *work);
 /* Frees the chunk if it is marked as deleted and no snapshot shows it. The sweep does that too, but
  * a repair of the database may have lost the index row that leads the sweep to the chunk. */
@@ -45,8 +45,9 @@ enum toystore_status retained_undelete(struct replica_work *work);
 
 /* ---- counting ---- */
 
-/* These save the counts of data kept for snapshots at a clean stop, load them at the next start, or
- * rebuild them by a scan; see core/shutdown_summary.h. */
+/* retained_save() encodes the counts of data kept for snapshots, at a clean stop. retained_load()
+ * loads them at the next start, or retained_recount() rebuilds them by a scan; see
+ * core/shutdown_summary.h. */
 void retained_save(const struct core *core, struct buf *out);
 void retained_load(struct core *core, struct slice section);
 void retained_recount(struct core *core, recount_done_fn *on_first_page);
@@ -73,10 +74,12 @@ enum retained_survey_end {
     SURVEY_COMPLETE
 };
 struct retained_query {
-    unsigned metadata_pools; /* a bit for each enum space_pool that holds the records */
-    struct retention kept;   /* snapshots that stay; the data that they show is not measured */
-    /* Called after every RETAINED_ROUND_NOTES notes. Returns false if the result so far is enough,
-     * and otherwise sets the priority of the next round. The first round is not paced. */
+    /* A bit for each pool of disk space (enum space_pool) that holds metadata records. */
+    unsigned metadata_pools;
+    struct retention kept; /* snapshots that stay; the data that they show is not measured */
+    /* Called after each round of RETAINED_ROUND_NOTES measured items. Returns false if the result
+     * so far is enough, and otherwise sets the priority of the next round. The first round is not
+     * paced. */
     bool (*wants_more)(struct core *core, enum pace_priority *ret_priority);
     /* Called when the measurement ends. `took_us` excludes the time spent waiting for a sweep. */
     void (*done)(struct core *core, enum retained_survey_end end, uint64_t took_us);
@@ -86,7 +89,7 @@ enum { RETAINED_ROUND_NOTES = 1024 };
  * oldest snapshot on, and calls request->done later. Only one survey may run at a time. */
 void retained_survey(struct core *core, const struct retained_query *request);
 /* Returns the disk space of the deleted chunks and old versions that `plan` shows, as the latest
- * survey has measured it so far: in one `pool`, or with SPACE_POOLS, on all disks. */
+ * retained_survey() has measured it so far: in one `pool`, or with SPACE_POOLS, on all disks. */
 uint64_t retained_surveyed_bytes(const struct core *core, const struct retention *plan,
                                  enum space_pool pool);
 
@@ -99,8 +102,8 @@ typedef void retained_trim_fn(struct core *core, struct slice key);
 void retained_sweep_continue(struct core *core);
 
 /* Starts a sweep, which frees the deleted chunks and old versions that no snapshot in
- * core->retention needs. Does nothing if a sweep or the first round of a survey is running, or the
- * retention plan is unknown. `priority` also applies to a sweep that is running. */
+ * core->retention needs. Does nothing if a sweep or the first round of retained_survey() is
+ * running, or the retention plan is unknown. `priority` also applies to a sweep that is running. */
 void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priority priority);
 /* Makes the next sweep check every item kept for snapshots, as is needed after `history
  * --forget`. */

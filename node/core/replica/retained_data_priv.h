@@ -33,8 +33,9 @@ static inline uint64_t retained_pin(const struct retained_note *note)
     return note->span.last_us | (note->shown_by == SHOWN_BY_COMPLETE ? PIN_TRANSIENT : 0);
 }
 
-/* Returns true if `plan` has a snapshot that shows the items filed under `pin` (see PIN_TRANSIENT),
- * between `first_us` and the time of the pin. `ret_span` may be NULL. */
+/* Returns true if `plan` has a snapshot from `first_us` to `pin` that still needs the items filed
+ * under `pin`: the time of the newest snapshot that showed them, perhaps with PIN_TRANSIENT.
+ * `ret_span` may be NULL. */
 bool retained_pin_is_needed(const struct retention *plan, uint64_t first_us, uint64_t pin,
                             struct snapshot_span *ret_span);
 
@@ -68,7 +69,7 @@ struct retained_sweep {
     bool more;             /* true if more index rows follow `after` */
     uint64_t changes;      /* retained->changes when the scan began, to detect rows added since */
     size_t open;           /* items of the current page whose visit has not ended */
-    struct pace_step step; /* one page */
+    struct pace_step step; /* pacer step that throttles the visit of one page of index rows */
     enum pace_priority priority;
     struct retained_note notes[RETAINED_PAGE_NOTES];
     struct blob *note_keys[RETAINED_PAGE_NOTES];
@@ -77,15 +78,18 @@ struct retained_sweep {
 struct retained_survey {
     enum { SURVEY_IDLE, SURVEY_WAITING /* for the sweep */, SURVEY_RUNNING } state;
     struct retained_query request;
-    struct pace_step step; /* one page */
+    struct pace_step step; /* pacer step that throttles the measuring of one page of index rows */
     enum pace_priority priority;
     uint64_t began_us;
     uint64_t pages; /* number of pages of index rows that are measured */
-    /* Shared bodies are sampled: `shared` tracks only those whose origin key's hash ends in this
-     * many zero bits. */
+    /* Chunk data that clones share is sampled: `shared` tracks only the data whose identifying
+     * key's hash ends in this many zero bits. */
     unsigned sample_bits;
-    struct map buckets; /* measured space, by struct retained_bucket_key */
-    struct map shared;  /* bodies that clones share: origin key -> struct shared_body */
+    /* Measured space, by the range of snapshots that keeps it (struct retained_bucket_key). */
+    struct map buckets;
+    /* Chunk data that clones share: its identifying key from body_measure() -> struct
+     * shared_body. */
+    struct map shared;
     struct blob *after; /* key of the last index row that was read, if more follow */
     bool has_failed;
     size_t open; /* unanswered body store requests of the current page */
@@ -93,13 +97,16 @@ struct retained_survey {
         struct blob *key, *origin;
         struct retained_bucket_key bucket;
         uint64_t bytes;
-        struct shared_body *shared; /* the shared body whose keys this request counts, or NULL */
+        /* Chunk data shared by clones whose keys this request counts, or NULL. */
+        struct shared_body *shared;
     } page[RETAINED_PAGE_NOTES];
 };
 
 struct retained {
-    uint64_t gaps;      /* old versions that could not be kept, in all buckets */
-    struct map buckets; /* struct retained_bucket_key -> struct retained_bucket */
+    /* Total number of old versions that snapshots need, but that could not be kept. */
+    uint64_t gaps;
+    /* Range of snapshots (struct retained_bucket_key) -> totals of the data that it keeps. */
+    struct map buckets;
     /* Set of the keys of deleted chunks whose record lacks the time of deletion, as before protocol
      * version 5. */
     struct map chunks;
@@ -118,37 +125,42 @@ void retained_survey_free(struct retained_survey *survey);
 bool retained_survey_excludes_sweep(struct core *core);
 
 void retained_note_add(struct replica_work *work, struct retained_note note);
-/* Adds the removal of `note` to the work's batch. `meta_key` is the key under which it is
- * stored. */
+/* Adds the removal of `note`, an index row of data kept for snapshots, to the work's batch.
+ * `meta_key` is the key under which it is stored. */
 void retained_note_remove(struct replica_work *work, struct slice meta_key,
                           struct retained_note note);
-/* Appends the key and the value under which the note of `item` is stored. */
+/* Appends the key and the value of the index row `note` for `item`, the key of data kept for
+ * snapshots. */
 void retained_note_encode(struct slice item, const struct retained_note *note, struct buf *key,
                           struct buf *value);
-/* Decodes a stored note into *ret_note, and the key of its item into *ret_key. Returns false if it
- * is malformed. A note of protocol version 4 has no span and no bytes. */
+/* Decodes a stored index row (note) of data kept for snapshots into *ret_note, and the key of its
+ * item into *ret_key. Returns false if it is malformed. A note of protocol version 4 has no span
+ * and no bytes. */
 bool retained_note_decode(struct slice meta_key, struct slice value, struct retained_note *ret_note,
                           struct slice *ret_key);
-/* Appends to `out` the lowest key of the notes that are filed under the snapshot at `pin_us`. */
+/* Appends to `out` the lowest key of the index rows that are filed under the snapshot at
+ * `pin_us`. */
 void retained_pin_key(struct buf *out, uint64_t pin_us);
 
-/* Returns the note for the old version work->record.reg.past[index]: its size, and the span of
- * snapshots that need it under the current retention plan. */
+/* Returns the index row (note) for the old version work->record.reg.past[index]: its size, and the
+ * span of snapshots that need it under the current retention plan. */
 struct retained_note retained_version_note(const struct core *core, const struct replica_work *work,
                                            size_t index);
 /* Whether a snapshot needs the encoded `chunk`, which was deleted at `deleted_us`. If so, *ret_note
- * is the note to store for it. */
+ * is the index row to store for the chunk. */
 bool retained_chunk_note(const struct core *core, struct replica_work *work, struct slice chunk,
                          uint64_t deleted_us, struct retained_note *ret_note);
-/* Makes `chunk` the key's record, with its time of deletion if note->marked is set. */
+/* Stores the deleted `chunk`, which snapshots still need, as the key's record, with its time of
+ * deletion if note->marked is set. */
 void retained_chunk_keep(struct replica_work *work, struct slice chunk,
                          const struct retained_note *note);
-/* Replaces the key's record with a tombstone of the current era. */
+/* Frees a deleted chunk: replaces its record with a tombstone of the partition's current era
+ * (layout and epoch). */
 void retained_chunk_free(struct core *core, struct replica_work *work, uint64_t deleted_us);
 /* Returns the earlier of two times of deletion, of which 0 means none. */
 uint64_t retained_earlier(uint64_t a_us, uint64_t b_us);
 
-/* Adds index rows for the old versions that a write adds to a register. */
+/* Adds index rows for the old versions that a write adds to a mutable key's record. */
 void retained_on_write(struct core *core, struct replica_op *op);
 void retained_on_commit(struct core *core, const struct replica_op *op);
 

@@ -21,7 +21,7 @@ struct unsettled_key {
     bool sloppy;
     /* Timestamp of the earliest accepted put that is not known to be chosen; 0: none. */
     uint64_t stamp_us;
-    uint64_t noted_us; /* when the key was noted as unsettled, by the monotonic clock */
+    uint64_t noted_us; /* when the key was found to need a Paxos round, by the monotonic clock */
     /* Counts accepted puts not known to be chosen, so that a Paxos round can detect a new one. */
     uint64_t accepts;
     size_t key_size;
@@ -30,7 +30,7 @@ struct unsettled_key {
 
 struct unsettled {
     struct map keys;
-    struct list order;    /* all unsettled keys, as struct unsettled_key */
+    struct list order; /* all keys that need a Paxos round for snapshots, as struct unsettled_key */
     uint64_t admitted_us; /* snapshot clock when a sloppy put last entered a key's Paxos register */
 };
 
@@ -39,13 +39,14 @@ void unsettled_free(struct unsettled *unsettled);
 void unsettled_restore(struct core *core, struct slice meta_key);
 uint32_t unsettled_partition(const struct core *core, struct unsettled_key *note);
 
-/* These update whether the key still needs a Paxos round for snapshots. Call them when work->record
- * is final: after an accept, after the replica has learned that its register is chosen, and after
- * any write. */
+/* Each updates whether the key still needs a Paxos round for snapshots. Once work->record is final,
+ * call unsettled_on_accept() after a Paxos accept, unsettled_on_chosen() after learning that the
+ * key's register is chosen, and unsettled_on_write() after any write. */
 void unsettled_on_accept(struct core *core, struct replica_work *work);
 void unsettled_on_chosen(struct core *core, struct replica_work *work);
 void unsettled_on_write(struct core *core, struct replica_work *work);
-/* Stops tracking the key as unsettled, and adds the removal of its stored row to `batch`. */
+/* Stops tracking the key as needing a Paxos round, and adds the removal of its stored row to
+ * `batch`. */
 void unsettled_remove(struct core *core, struct slice key, struct batch *batch);
 
 #endif

@@ -17,8 +17,9 @@ struct lost_upkeep {
 struct lost_findings {
     struct slice reported; /* ids of losses that are reported, but not acknowledged */
     struct slice acknowledged;
-    bool is_complete; /* true if the node has searched all nodes for every part that it lacks */
-    bool has_new;     /* true if some losses are not reported yet */
+    /* True if the node has searched all nodes for every chunk, page and record that it lacks. */
+    bool is_complete;
+    bool has_new; /* true if some losses are not reported yet */
 };
 
 void lost_upkeep_clear(struct lost_upkeep *upkeep);
@@ -27,7 +28,8 @@ void lost_upkeep_clear(struct lost_upkeep *upkeep);
 void lost_upkeep_update(struct core *core, struct lost_upkeep *upkeep,
                         const struct lost_findings *findings,
                         void (*done)(struct core *core, bool has_changed));
-/* Returns true if reported data losses await acknowledgement, and the cluster can record more. */
+/* Returns true if reported data losses await acknowledgement, and the cluster's list of
+ * acknowledged losses is not full. */
 bool lost_upkeep_is_waiting(const struct core *core, const struct lost_upkeep *upkeep);
 
 #endif

@@ -33,13 +33,13 @@ struct torn_file {
     struct page_cursor cursor;
     /* The file's chunks and pages known so far, as an array of struct torn_part. */
     struct buf parts;
-    size_t at; /* byte offset of the current part in `parts` */
+    size_t at; /* byte offset in `parts` of the chunk or page being checked */
 };
 
-/* Decides whether the power cut `cut` has torn the file `id`, and empties the file if it is listed
- * as torn. One visit may run at a time. `entry` is NULL, or the key of a name whose file record
- * seems to be missing, and must outlive the visit. Calls `done` exactly once, never before it
- * returns. */
+/* Decides whether the power cut `cut` has torn (lost unsynced data of) the new file `id`, and
+ * empties the file if it is listed as torn. One visit may run at a time. `entry` is NULL, or the
+ * key of a name whose file record seems to be missing, and must outlive the visit. Calls `done`
+ * exactly once, never before it returns. */
 void torn_file_visit(struct core *core, struct op_id id, const char *entry, struct power_cut cut,
                      torn_file_done_fn *done);
 void torn_file_clear(struct torn_file *file);

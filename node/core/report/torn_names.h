@@ -11,14 +11,16 @@
 /* The search for names whose file record a power cut has lost. Zeroed, it is ready to scan. */
 struct torn_names {
     enum { NAMES_IN_INDEX, NAMES_IN_KEYS, NAMES_FOUND } stage;
-    struct buf from; /* key at which the current stage's scan continues */
+    /* Key at which the scan of the listing index, or later of the keys, continues. */
+    struct buf from;
     /* FILEID as text -> listing index row of the entry that refers to the file. */
     struct map by_file;
-    struct map by_row; /* in stage NAMES_IN_KEYS, the inverse of `by_file` */
+    struct map by_row; /* listing index row -> FILEID, while the keys are scanned (NAMES_IN_KEYS) */
 };
 
 void torn_names_free(struct torn_names *names);
-/* Scans one page of the current stage. `resume` must pass its event to torn_names_take(). */
+/* Scans one page of the listing index, or later of the keys, for names whose file record a power
+ * cut may have lost. `resume` must pass its event to torn_names_take(). */
 void torn_names_scan(struct core *core, struct torn_names *names, struct resume resume);
 /* torn_names_take() processes one scanned page. In stage NAMES_IN_INDEX, it collects the entries
  * that have changed since `since_ns`; in NAMES_IN_KEYS, it calls `found` with their keys. A failed
@@ -26,8 +28,8 @@ void torn_names_scan(struct core *core, struct torn_names *names, struct resume 
 typedef void torn_name_fn(struct core *core, struct op_id file, struct slice key);
 void torn_names_take(struct core *core, struct torn_names *names, const struct core_event *event,
                      int64_t since_ns, torn_name_fn *found);
-/* Drops `file` from the candidates, because its record exists. Call it before the stage
- * NAMES_IN_KEYS. */
+/* Drops `file` from the files whose record a power cut may have lost, because its record exists.
+ * Call it before the stage NAMES_IN_KEYS. */
 void torn_names_forget(struct torn_names *names, const struct op_id *file);
 
 #endif

@@ -8,11 +8,11 @@
 
 struct torn_search *torn_search_new(void);
 void torn_search_free(struct torn_search *search);
-/* Starts the search for torn files if the store has the record of a power cut. Later calls do
- * nothing. */
+/* Starts the search for torn files (new files that lost unsynced data) if the store has the record
+ * of a power cut. Later calls do nothing. */
 void torn_search_start(struct core *core);
 
-/* Returns the state of the file that the search is visiting (torn_file.c). */
+/* Returns the state of the file that the search for power cut damage is visiting (torn_file.c). */
 struct torn_file *torn_search_file(const struct core *core);
 void torn_search_on_progress(struct core *core);
 

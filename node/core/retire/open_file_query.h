@@ -19,8 +19,8 @@ struct in_use {
     uint64_t finished; /* bit i: the i-th session is a mount with nothing to publish in the file */
 };
 
-/* Returns the storage nodes, and the clients that have neither left nor been fenced. The caller
- * frees the array. */
+/* Returns the storage nodes, and the clients that have neither left nor been cut off (fenced). The
+ * caller frees the array. */
 node_id *in_use_members(const struct core *core, size_t *ret_count);
 
 /* Asks all members whether they have `file` open, and which of `sessions` are alive. Calls `done`

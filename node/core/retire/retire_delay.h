@@ -4,7 +4,8 @@
 
 #include <stdint.h>
 
-/* Returns the delay from the first request to retire an ownerless session until it is retired. */
+/* Returns the delay from the first request to retire (expire) a session that no member has until it
+ * is retired. */
 uint64_t retire_delay_ms(uint64_t probe_interval_ms);
 
 #endif

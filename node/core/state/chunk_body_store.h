@@ -37,11 +37,11 @@ void body_load(struct core *core, struct slice key, unsigned flags, struct resum
 void body_load_range(struct core *core, struct slice key, uint64_t offset, uint64_t size,
                      struct resume resume);
 
-/* Checks whether the store has the key's body. It is read only if its file is not as the store has
- * left it, so an older copy of a disk confirms nothing that it lacks. The errors are those of
- * body_load(), but -ENXIO for a body on an absent disk, and -ENODEV once that disk is given up; it
- * may still return. With BODY_DURABLE, status 0 means that the body has been fsynced; the index
- * entry that locates it is durable after the next durable commit. */
+/* Checks whether the store has the key's body. The body is read only if its file is not as the
+ * store has left it, so an older copy of a disk cannot confirm a body that it lacks. The errors are
+ * those of body_load(), but -ENXIO for a body on an absent disk, and -ENODEV once that disk is
+ * given up; the disk may still return. With BODY_DURABLE, status 0 means that the body has been
+ * fsynced; the index entry that locates it is durable after the next durable commit. */
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Measures the space that the key's body takes, without reading it: EVENT_BODY has `usage`, and in
@@ -59,7 +59,8 @@ void body_flush(struct core *core, struct resume resume);
  * while the store searches its own disks for bodies. */
 void body_list_missing(struct core *core, struct slice after, size_t limit, struct resume resume);
 
-/* Starts to verify all bodies at full speed. body_report.scrub_asked is set until that is done. */
+/* Starts to verify all stored chunk data (bodies) at full speed. body_report.scrub_asked is set
+ * until that is done. */
 void body_scrub(struct core *core);
 
 /* Marks the disk at `path` as being drained, also after a restart. Errors in EVENT_BODY:
@@ -70,8 +71,8 @@ void body_drain(struct core *core, struct slice path, struct resume resume);
  * else moves them. EVENT_BODY has -EAGAIN if no drain can go on at once. One call at a time. */
 void body_continue_drains(struct core *core, struct resume resume);
 
-/* Sets the change of a chunk body that commits with the batch. A batch has at most one, and must
- * also have a write. */
+/* Makes `batch` also commit a change of `kind` to the chunk data (body) of `key`. A batch has at
+ * most one such change, and must also have a write. */
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket);
 
 #endif

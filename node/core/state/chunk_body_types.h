@@ -116,22 +116,23 @@ struct disk_report {
     enum disk_role role;
     uint64_t file_system;  /* file system id, equal for disks that share space; 0: unknown */
     int measure_error;     /* negative errno if the data directory cannot be measured */
-    int write_error;       /* negative errno while its writes or fsyncs fail; otherwise 0 */
+    int write_error;       /* negative errno while the disk's writes or fsyncs fail; otherwise 0 */
     uint64_t write_errors; /* failed writes and fsyncs since the node started */
     /* Total and free bytes of the disk's file system, less the reserve; 0 while the disk is
      * absent. */
     uint64_t size, free;
     uint64_t bodies, body_bytes; /* number and size of the chunk bodies indexed on this disk */
     uint64_t corrupt;            /* unreadable bodies found on the disk since the node started */
-    /* How many of `corrupt` were missing because the disk is an older copy. */
+    /* How many of the unreadable bodies (`corrupt`) were missing because the disk is an older
+     * copy. */
     uint64_t outdated;
     /* How many of `bodies` may be lost, and have yet to be read back. */
     uint64_t unverified;
     /* True if some unverified bodies are in files that changed while the disk was away. */
     bool has_changed;
-    /* True if no --disk option names it, or another disk has its path. */
+    /* True if no --disk option names this disk, or another disk has its path. */
     bool is_unconfigured;
-    int64_t scrubbed_s;      /* Unix time at which its last full scrub ended; 0: never */
+    int64_t scrubbed_s;      /* Unix time at which the disk's last full scrub ended; 0: never */
     unsigned scrub_permille; /* progress of the current scrub, in thousandths */
 };
 
@@ -140,12 +141,14 @@ struct disk_report {
 struct body_report {
     uint64_t missing; /* bodies that cannot be read here, including those of absent disks */
     uint64_t corrupt; /* unreadable bodies found since the node started */
-    /* Bodies on all disks that have yet to be read back; none is in `missing`. */
+    /* Chunk bodies on all disks that may be lost, and have yet to be read back; none is in
+     * `missing`. */
     uint64_t unverified;
     uint64_t scrubbed; /* bodies that scrubs have read since the node started */
     uint64_t adopted;  /* missing bodies that disk searches have found since the node started */
     bool scrub_asked;  /* true while a body_scrub() or a disk search for missing bodies runs */
-    /* True if the disks are newer than the index, and KEEP_FILE protects their unindexed bodies. */
+    /* True if the disks are newer than the index, and the marker file KEEP_FILE keeps their
+     * unindexed chunk bodies from being freed. */
     bool keeps_unknown;
     /* True for about a second after the disks were found newer than the index, so that the core
      * records a data loss. */

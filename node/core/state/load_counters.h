@@ -41,14 +41,17 @@ void load_free(struct load *load);
 
 void load_count(struct core *core, enum load_kind kind, const char *name,
                 struct load_sample sample);
-/* Returns the last sample of a request to the cluster that has just ended with `result`. */
+/* Returns the final load sample (bytes, outcome, latency) of a request to the cluster that has just
+ * ended with `result`. */
 struct load_sample load_sample_of_result(const struct core *core, uint64_t began_us,
                                          uint64_t written_bytes,
                                          const struct toystore_result *result);
-/* Declares that this process counts its requests where they enter, so that LOAD_PROGRAM would count
- * them twice. `mount_point` is copied, and is NULL unless the process is a mount. */
+/* Declares that this process counts its requests at its front end, such as FUSE or HTTP, so that
+ * counting them as LOAD_PROGRAM would count them twice. `mount_point` is copied, and is NULL unless
+ * the process is a mount. */
 void load_set_server(struct core *core, const char *mount_point);
-const char *load_mount_point(const struct core *core); /* from load_set_server(), or NULL */
+/* This process's mount point, from load_set_server(), or NULL. */
+const char *load_mount_point(const struct core *core);
 
 struct load_report;
 /* Fills in the report "load" with the operations, bytes and latency of each request source. */

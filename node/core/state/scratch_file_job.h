@@ -44,8 +44,8 @@ static inline void scratch_job_start(struct core *core, uint64_t file, struct sc
     action->resume = resume;
 }
 
-/* Deletes the temporary file of scratch jobs, or closes a lasting one. The I/O of a running job
- * fails with -ECANCELED. */
+/* Deletes the temporary file of scratch jobs, or only closes one that survives restarts. The I/O of
+ * a running job fails with -ECANCELED. */
 static inline void scratch_file_delete(struct core *core, uint64_t file)
 {
     core_act(core, ACTION_SCRATCH)->conn = file;

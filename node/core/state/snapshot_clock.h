@@ -18,11 +18,14 @@ struct old_version_rules;
 
 struct snapshot_clock {
     struct snapshot_marks marks;
-    /* `marks` as last written to disk; its clock_us is an upper bound, somewhat ahead of the
-     * clock. */
+    /* The clock, fence and settings generation (`marks`) as last written to disk; its clock_us is
+     * an upper bound, somewhat ahead of the clock. */
     struct snapshot_marks stored;
-    uint64_t offset_us;    /* added to the wall clock; from the history settings */
-    uint64_t unaudited_us; /* time of the last snapshot fence before protocol version 6 */
+    /* Offset of the logical clock from the wall clock; from the history settings. */
+    uint64_t offset_us;
+    /* Last snapshot time closed to puts (fenced) before protocol version 6, and so without an
+     * audit. */
+    uint64_t unaudited_us;
     /* Monotonic time of the last commit of a key that snapshots need; 0: none. */
     uint64_t written_us;
 };
@@ -30,10 +33,11 @@ struct snapshot_clock {
 /* Returns the current logical time, as derived from the cluster's wall clock. It ignores the
  * observed stamps, which may be ahead of it. */
 uint64_t snapshot_clock_now_us(const struct core *core);
-/* Like snapshot_clock_now_us(), but not before any observed stamp. */
+/* Returns the current logical time like snapshot_clock_now_us(), but not before any timestamp that
+ * this node has seen. */
 uint64_t snapshot_clock_latest_us(const struct core *core);
-/* Raises this node's marks (clock, fence and generation of the settings) to at least `marks`. A
- * storage node commits them before any later write. */
+/* Raises this node's snapshot clock, fence (the time up to which puts are refused) and settings
+ * generation to at least `marks`. A storage node commits them before any later write. */
 void snapshot_clock_observe(struct core *core, struct snapshot_marks marks);
 /* Advances the snapshot clock to at least the timestamps in `record`. */
 void snapshot_clock_observe_record(struct core *core, const struct record *record);

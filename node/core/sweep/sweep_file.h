@@ -14,13 +14,16 @@ void sweep_file_free(struct sweep *sweep);
 
 /* ---- the running pass (sweep_pass.c) ---- */
 
-/* Returns true if every storage node has fenced the session, and its grace period is over. */
+/* Returns true if every storage node refuses (has fenced) the session's writes, and its grace
+ * period is over, so that its orphaned chunks may be freed. */
 bool sweep_is_due(const struct core *core, const struct session *session);
-/* Returns true if the session was fenced lately because its mount was silent, and this is the pass
- * of a repair. The periodic passes begin only after that time. */
+/* Returns true if the session's writes were cut off (fenced) because its mount stopped responding,
+ * and its grace period still runs. Only a pass of `toystore repair` sees this: periodic passes
+ * begin after the grace period. */
 bool sweep_is_in_grace(const struct core *core, const struct session *session);
 bool sweep_any_in_grace(const struct core *core);
-/* Returns true if the session was fenced after a repair's pass began, for whatever reason. */
+/* Returns true if the session was cut off from writing (fenced) after a pass of `toystore repair`
+ * began, for whatever reason. */
 bool sweep_is_newly_fenced(const struct core *core, const struct session *session);
 /* Returns true if an earlier sweep has finished with the session's chunks. */
 bool sweep_was_swept(const struct core *core, const struct session *session);

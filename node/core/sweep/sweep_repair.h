@@ -15,21 +15,22 @@ void sweep_repair_continue(struct core *core);
  * sweep. */
 void sweep_repair_store(struct core *core);
 bool sweep_repair_is_running(const struct core *core);
-/* These get and store the unfinished round of `toystore repair`, which shares a record with the
- * position of its sweep. */
+/* These get and store the state of a `toystore repair` whose result is not reported yet. It shares
+ * a record with the position of the repair's sweep. */
 struct open_round sweep_repair_round(const struct core *core);
 void sweep_repair_set_round(struct core *core, struct open_round round);
 struct repair_report;
-/* Adds the progress and the result of the last repair's sweep to the reply to Round. The progress
- * includes `other_pages`, which other jobs have read for the repair. */
+/* Adds the progress and the result of the last repair's sweep for orphaned chunks to `ret`, for the
+ * reply to the RPC method Round. The progress includes `other_pages`, which other jobs have read
+ * for the repair. */
 void sweep_repair_report(struct core *core, uint64_t other_pages, struct arena *arena,
                          struct repair_report *ret);
 
 /* Advances a repair's sweep between two passes. `can_run` is true if every storage node answers and
  * no layout changes. Returns true if a pass over all sessions must begin now. */
 bool sweep_repair_step(struct core *core, bool can_run);
-/* Call this when a repair's pass over all sessions has ended. `complete` is true if it saw every
- * key. */
+/* Ends a repair's sweep for orphaned chunks, or schedules another pass. Call this when its pass
+ * over all sessions has ended. `complete` is true if the pass saw every key. */
 void sweep_repair_on_pass(struct core *core, bool complete);
 /* Returns true if the session's process is known to have ended, so that it cannot return. */
 bool sweep_repair_has_ended(const struct core *core, const struct session *session);

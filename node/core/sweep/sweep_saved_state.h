@@ -8,7 +8,8 @@
 #include "core/retire/retire_priv.h"
 
 /* Returns true if the sweep stores its position, so that it can resume after a restart. Before
- * protocol version 6 it does not, because a stored MARK_SWEPT must stay: see sweep_was_swept(). */
+ * protocol version 6 it does not, because a session that is stored as swept (MARK_SWEPT) must stay
+ * so: see sweep_was_swept(). */
 bool sweep_is_resumable(const struct core *core);
 /* Sets the sweep state of the retired session with this index, and adds the change to `batch`. */
 void sweep_mark(struct core *core, struct batch *batch, size_t index, enum retire_mark mark);
@@ -19,7 +20,8 @@ size_t sweep_find_mark(const struct core *core, enum retire_mark mark);
 void sweep_commit(struct core *core, struct batch *batch, bool with_record);
 
 void file_list_add(struct file_list *list, const struct op_id *file);
-/* Frees the list of FILEIDs, and leaves it empty. */
+/* Frees the list of FILEIDs, and leaves it empty. With `is_incomplete`, it then stands for all
+ * files. */
 void file_list_reset(struct file_list *list, bool is_incomplete);
 void file_list_add_all(struct file_list *list, const struct file_list *more);
 

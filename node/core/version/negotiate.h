@@ -34,13 +34,14 @@ void negotiate_hold(struct core *core, uint32_t version);
 /* Sets the description, for the status report, of the file that holds back protocol upgrades on
  * this storage node; "" if there is none. */
 void negotiate_set_hold_file(struct core *core, const char *description);
-/* Begins to activate the newest protocol version on a storage node, whatever hold files there are.
- * Returns NULL, or the reason why it cannot do so now. */
+/* Begins to activate the newest protocol version on a storage node, even if files hold back
+ * upgrades. Returns NULL, or the reason why it cannot do so now. */
 const char *negotiate_finish(struct core *core);
 /* Serves METHOD_PROTOCOL: records the sender's versions, and replies with the protocol versions
  * that this node supports, accepts and has active. */
 void negotiate_handle(struct core *core, const struct rpc_request *request);
-/* Serves METHOD_WANT. It only replies, because no version waits for a member's request. */
+/* Serves METHOD_WANT. It only replies OK, because no protocol version's activation waits for a
+ * member's request. */
 void negotiate_handle_want(struct core *core, const struct rpc_request *request);
 struct status_report;
 /* Adds the active protocol version, the processes that block the next one, and the quorum setting

@@ -41,12 +41,13 @@ struct lineage_peer {
 struct lineage {
     struct map peers; /* node id -> struct lineage_peer */
     struct timer tick;
-    /* This node's sync counter when it last found the cluster running with its own history
-     * (META_RESUMED). */
+    /* This node's write counter `syncs` when it last found the cluster running with the same
+     * history as its own (META_RESUMED). */
     uint64_t resumed_syncs;
-    /* Highest sync counter whose rollback is recorded as a data loss (META_UNMERGED). */
+    /* Highest value of this node's write counter `syncs` whose rollback is recorded as a data loss
+     * (META_UNMERGED). */
     uint64_t unmerged_syncs;
-    /* True once this process has found the cluster running with its own history. */
+    /* True once this process has found the cluster running with the same history as this node's. */
     bool has_resumed;
 };
 

@@ -11,11 +11,11 @@
 #include "core/coord/put/coord_put.h"
 
 /* Call this when a put's accept has reached no quorum. Returns true if the next Paxos round will
- * withdraw the put. */
+ * undo (withdraw) the put, because full replicas keep it from being chosen. */
 bool withdrawal_begin(struct coord_put *put);
 
-/* Continues a withdrawal after its prepare phase: proposes the merged promises unchanged. If they
- * may contain the put, an ordinary round follows. */
+/* Continues to undo a put that full replicas have refused, after the Paxos prepare phase: proposes
+ * the merged promises unchanged. If they may contain the put, an ordinary round follows. */
 void withdrawal_on_promises(struct core *core, struct coord_put *put);
 
 #endif

@@ -10,7 +10,8 @@ struct store_payload {
     struct op_id name;
     uint64_t time_us;    /* time at which the chunk or page was created or deleted */
     struct blob *packed; /* buffer that contains `record`; for PAYLOAD_VALUE, the whole Transfer */
-    size_t item_offset;  /* offset of the transferred item in `packed`, after the view */
+    /* Offset in the encoded Transfer (`packed`) of the item, which follows the cluster view. */
+    size_t item_offset;
     struct slice record; /* encoded record: with the whole value for shards, and empty for a link */
     struct blob *source; /* for PAYLOAD_LINK, the key of the chunk whose data is shared */
     /* The chunk's metadata without its body, for witnesses; NULL until first needed. */
@@ -35,8 +36,9 @@ void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_
 void payload_send(struct core *core, struct store_payload *payload, struct quorum_call *call,
                   uint32_t members);
 
-/* Varies the sequence of `*name` until the chunk's key, `text`, lies in the partition of `source`,
- * and updates both. Returns false if no such name exists, which is all but impossible. */
+/* Names a clone of the chunk `source`: varies the sequence number of `*name` until the chunk's key,
+ * `text`, lies in the partition of `source`, and updates both. Returns false if no such name
+ * exists, which is all but impossible. */
 bool payload_name_link(const struct core *core, struct slice source, struct op_id *name, char *text,
                        size_t size);
 

@@ -31,7 +31,8 @@ struct relay {
     size_t size;
     /* Mask of replicas that only the relay sends to, and that have not replied. */
     uint32_t entrusted;
-    /* Mask of replicas that were sent a direct copy, unless the relayed one won. */
+    /* Mask of replicas that were sent the chunk directly after the relay was given up, except those
+     * that confirmed the relayed copy first. */
     uint32_t taken_back;
     uint64_t begun_us, limit_us;
     struct timer timer;

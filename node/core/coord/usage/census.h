@@ -77,8 +77,8 @@ struct sum_task {
     /* `items` is an array of sum_file for TASK_FILES, and otherwise of sum_place. `text` holds the
      * keys or prefixes of the places, or the argument of a TASK_LOCATE or TASK_LOG. */
     struct blob *items, *text;
-    /* Where the task resumes, on any replica: the items finished, and the listing position in the
-     * next. */
+    /* Where the task resumes, on any replica: the number of items finished, and the listing
+     * position in the next item. */
     size_t done;
     uint64_t after;
     struct blob *after_name;
@@ -89,7 +89,9 @@ struct sum_task {
     struct sum_entry entry;
     /* New location (sum_arrival) of a renamed directory that was found, or NULL. */
     struct blob *arrival;
-    bool has_more; /* TASK_LOCATIONS: more records follow; TASK_LOG: the logs have a gap */
+    /* TASK_LOCATIONS: more location records follow; TASK_LOG: the rename logs have missed
+     * changes. */
+    bool has_more;
 };
 
 struct sum_amount {
@@ -114,24 +116,24 @@ struct census {
     struct scratch scratch;
 
     /* census_walk.c */
-    bool is_of_root;
+    bool is_of_root; /* true if the counted directory is the store's root */
     struct sorter level, next_level, entries, directories;
     uint32_t depth;
     struct hash128 last_place;
     uint64_t level_digest, earlier_digest;
 
     /* census_renamed_directories.c */
-    struct sorter relocated, arrivals;
+    struct sorter relocated, arrivals; /* ids of renamed directories, and their new locations */
     struct blob *log_position;
     bool is_log_due, has_log_gap;
     unsigned catch_ups;
 
     /* census_files.c */
-    struct sorter files, twins;
+    struct sorter files, twins; /* files whose sizes are needed, and sizes of S3 version clones */
     struct op_id last_file;
 
     /* census_subdirectory_totals.c */
-    size_t lines_wanted;
+    size_t lines_wanted; /* most subdirectories that the result lists; 0: only the total */
     uint32_t line_count;
     struct sum_amount total;
     struct sorter lines;
@@ -189,10 +191,11 @@ void census_queue_subdirectory(struct census *census, const struct sum_place *pa
                                struct slice name, struct slice prefix, uint32_t flags);
 /* Makes the queued directories the current level of the walk. Returns false if there are none. */
 bool census_enter_level(struct census *census);
-/* Ends the current level of the walk, and then acts like census_enter_level() unless the
- * directories form a cycle. */
+/* Ends the current level of the tree walk, and makes the queued subdirectories the next. Returns
+ * false if there are none, or the directories form a cycle. */
 bool census_descend(struct census *census);
-/* Decodes the result line and the place kind from a value of the sorter census->directories. */
+/* Decodes, from a value of the sorter census->directories, which line of the usage report a
+ * directory counts towards, and its kind of position in the tree. */
 struct sum_place census_place_of_amount(struct slice value);
 /* Ends the walk of the tree, and adds the usage of its directories to the totals. */
 void census_count_directories(struct census *census);
@@ -207,8 +210,8 @@ void census_take_changes(struct census *census, struct sum_task *task);
 bool census_next_relocated(struct census *census);
 /* Records the new location of a renamed directory. `arrival` is a sum_arrival, or empty. */
 void census_take_arrival(struct census *census, struct slice arrival);
-/* Makes the renamed directories that the walk has missed its current level. Returns false if there
- * are none. */
+/* Continues the tree walk with the directories that it has missed because they were renamed.
+ * Returns false if there are none. */
 bool census_catch_up(struct census *census);
 
 /* ---- census_files.c ---- */

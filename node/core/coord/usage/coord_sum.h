@@ -27,7 +27,7 @@ struct coord_sum {
     bool is_deadline_fixed; /* false if the deadline restarts whenever the count makes progress */
     struct timer pause, deadline;
 
-    /* Nodes that count; none after a failure, until they are chosen again. */
+    /* Storage nodes that compute the usage; none after a failure, until they are chosen again. */
     struct sum_member *members;
     size_t member_count;
     unsigned failures;   /* pauses after failed requests since the last progress */
@@ -38,8 +38,8 @@ struct coord_sum {
     struct buf asked; /* array of pointers to the tasks sent in this round */
     size_t open;      /* number of this round's requests that are still pending */
 
-    /* The background job and the census that it advances. In state SUM_CENSUS, only the job may use
-     * them. */
+    /* The background job, and the usage count's bookkeeping (census) that it advances. In state
+     * SUM_CENSUS, only the job may use them. */
     struct scratch_job job;
     struct census census;
     char file_problem[240]; /* why the count runs without its temporary file, or "" */
@@ -59,22 +59,25 @@ void sum_on_progress(struct core *core, struct coord_sum *sum);
 /* ---- coord_sum_members.c ---- */
 void sum_select_members(struct core *core, struct operation *operation);
 void sum_clear_members(struct coord_sum *sum);
-/* Splits each unassigned task of a usage count among the storage nodes that count. */
+/* Splits each unassigned task of a usage count among the storage nodes chosen to compute it. */
 void sum_assign_tasks(struct core *core, struct coord_sum *sum);
 
 /* ---- coord_sum_round.c ---- */
 void sum_ask(struct core *core, struct operation *operation);
-/* Ends the request of a task, which has failed unless the task has a reply. */
+/* Ends the request for one task of a usage count. The request has failed unless task->reply is
+ * set. */
 void sum_request_end(struct core *core, struct coord_sum *sum, struct sum_task *task);
 
 /* ---- coord_sum_rename_log.c ---- */
-/* Starts the request of a TASK_LOG or TASK_LOCATIONS. */
+/* Starts a request that finds directories renamed during a usage count (TASK_LOG,
+ * TASK_LOCATIONS). */
 void sum_changes_start(struct core *core, struct coord_sum *sum, const struct sum_task *task);
 
 /* ---- coord_sum_lookup.c ---- */
 void sum_lookups_init(struct coord *coord);
 void sum_lookups_free(struct coord *coord);
-/* Starts the gets of a TASK_LOOKUP or TASK_LOCATE. Returns false if too many are running. */
+/* Starts the gets that read one directory entry (TASK_LOOKUP) or find a renamed directory
+ * (TASK_LOCATE) for a usage count. Returns false if too many are running. */
 bool sum_lookup_start(struct core *core, struct coord_sum *sum, struct sum_task *task);
 
 #endif
