@@ -3,6 +3,8 @@
 # exits with 3, and does not use another mount instead. It still waits for a mount that waits for its cluster.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/lib/expired_waits.sh
+. "$system_tests/lib/expired_waits.sh"
 silent_mount=$system_tests/cli/silent_mount.py
 cd "$work" || die "no directory"
 
@@ -73,14 +75,10 @@ wait_for 60 all_have_ended || die "with a stopped mount, only these commands end
 [ $? = 1 ] || fail "put has used the other cluster, or the stopped mount blocks a working one"
 [ "$(ts 1 get unseen/file)" = value ] || fail "a command with --node and a key needs the mount"
 
-# Without its deadline, the command would take 5 s.
-gives_up_in_time() {
-    local began
-    began=$(now_ms)
-    toystore status --wait 1
-    [ $? = 3 ] && [ $(($(now_ms) - began)) -lt 4000 ]
-}
-wait_for 30 gives_up_in_time || fail "status --wait 1 does not return in time"
+# Without its deadline, the command would wait for 5 s.
+record_waits toystore status --wait 1 2>said
+[ $? = 3 ] || fail "status --wait 1: $(cat said)"
+gave_up_within 4000 || fail "status --wait 1 waits for $(waited_ms) ms"
 kill -CONT "${pid_of[a]}"
 wait_for 30 toystore ls "$work/a/directory" || fail "the resumed mount is not used"
 umount a other || die "umount"

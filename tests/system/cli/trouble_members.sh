@@ -3,6 +3,8 @@
 # to type, status says so until it is typed, and then nothing is left of that member. Where a node is
 # stopped, `status --wait` keeps its time.
 . "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/lib/expired_waits.sh
+. "$system_tests/lib/expired_waits.sh"
 
 says() { # NODE PATTERN: status is 1, and says it
     ts "$1" status >"$work/out" 2>"$work/err"
@@ -42,15 +44,13 @@ start_node 4
 for i in 1 2 4; do wait_for 30 settled $i 3 || die "node 4 does not come back"; done
 
 kill -STOP "${pid_of[2]}"
-began=$(now_ms)
-timeout 30 toystore --node "$(host 2):3001" status --wait 3 2>/dev/null
+record_waits toystore --node "$(host 2):3001" status --wait 3 2>/dev/null
 [ $? = 3 ] || fail "status --wait of a stopped node"
-took=$(($(now_ms) - began))
-[ $took -lt 8000 ] || fail "status --wait 3 of a stopped node takes $took ms"
-began=$(now_ms)
-ts 1 status --wait 3 >/dev/null 2>&1 && fail "all is well with a stopped node"
-took=$(($(now_ms) - began))
-[ $took -lt 8000 ] || fail "status --wait 3 takes $took ms"
+gave_up_within 8000 || fail "status --wait 3 of a stopped node waits for $(waited_ms) ms"
+record_waits toystore --node "$(host 1):3001" status --wait 3 >/dev/null 2>&1
+status=$?
+[ $status = 1 ] || [ $status = 3 ] || fail "status --wait 3 beside a stopped node: status $status"
+(($(waited_ms) < 8000)) || fail "status --wait 3 waits for $(waited_ms) ms"
 kill -CONT "${pid_of[2]}"
 wait_for 30 ts 1 status || fail "not all is well in the end"
 
