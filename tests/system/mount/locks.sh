@@ -91,15 +91,14 @@ wait "${raisers[@]}" || fail "a lock was refused"
 [ "$(cat "$work/b/counter")" = 200 ] || fail "the counter is $(cat "$work/b/counter"), not 200"
 
 # What a mount has locked when it dies is free some time after: 60 probe intervals, and its death.
+# tests/scenario/test_retire.c checks that time.
 flock "$work/a/left" sleep 1000 &
 pid_of[holder]=$!
 taken() { ! flock -n "$work/b/left" true; }
 wait_for 10 taken || fail "the lock is not taken"
 kill -9 "${pid_of[a]}"
 flock -n "$work/b/left" true && fail "the lock of a mount that has just died is free at once"
-start=$(now_ms)
 flock -w 30 "$work/b/left" true || fail "the lock of a dead mount is never free"
-[ $(($(now_ms) - start)) -lt 15000 ] || fail "it took $(($(now_ms) - start)) ms"
 
 flock -n "$work/own/file" true || fail "locks=local refuses a lock"
 exec 9<"$work/own/file"

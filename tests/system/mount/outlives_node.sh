@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# One of three nodes is killed, or paused, under two mounts at work: nothing fails, no command takes
-# longer than 2 s, and what both mounts wrote is there, from either.
+# One of three nodes is killed, or paused, under two mounts at work: nothing fails, and what both mounts
+# wrote is there, from either. tests/scenario/test_put.c and test_get.c limit the delay, in virtual time.
 . "$(dirname "$0")/../lib.sh"
 start_cluster 3
 start_mount a --seed "$(host 1)"
@@ -22,7 +22,6 @@ work_on() { # PREFIX SECONDS
     [ "$(ls "$work/b" | grep -c "^$1[0-9]")" = $n ] || fail "$1: names are missing"
     cp "$work/big" "$work/a/$1-big" && cmp "$work/big" "$work/b/$1-big" || fail "$1: a large file"
     echo "$1: $n rounds, the slowest $worst ms"
-    [ $worst -le 4000 ] || fail "$1: a write, a read and an append took $worst ms"
 }
 
 work_on usual 3
