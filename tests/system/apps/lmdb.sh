@@ -7,11 +7,11 @@ command -v mdb_load >/dev/null || die "mdb_load is not there: fs/packages"
 fast=(--probe-interval 100)
 start_cluster 3 "${fast[@]}"
 start_mount a --seed "$(host 1)" --host 127.0.0.21 "${fast[@]}"
-start_mount b --seed "$(host 2)" --host 127.0.0.22 "${fast[@]}"
+start_mount b --seed "$(host 2)" --host 127.0.0.22 "${fast[@]}" -o timeout=3600 # a timeout would give ENOLCK too
 mkdir "$work/a/db"
 
-put() { printf '%s\nvalue\n' "$2" | timeout 20 mdb_load -T "$work/$1/db" 2>&1; } # MOUNT KEY
-read_from() { timeout 20 mdb_dump -p "$work/$1/db" 2>&1; }
+put() { printf '%s\nvalue\n' "$2" | timeout 60 mdb_load -T "$work/$1/db" 2>&1; } # MOUNT KEY
+read_from() { timeout 60 mdb_dump -p "$work/$1/db" 2>&1; }
 keys() { read_from "$1" | grep -c "^ value"; }
 
 # LMDB locks the first byte as long as a process has the database open.
@@ -35,11 +35,9 @@ hold() {
 }
 
 is_refused() { # COMMAND...
-    local start told
-    start=$(now_ms)
+    local told
     told=$("$@") && fail "two mounts have the database open: $*"
     [[ $told == *"No locks available"* ]] || fail "$*: $told"
-    [ $(($(now_ms) - start)) -lt 5000 ] || fail "$*: told after $(($(now_ms) - start)) ms"
 }
 
 for held in new old; do

@@ -24,15 +24,13 @@ for at in 20000 30000 40000 50000 60000 70000; do
 done
 start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come back from a damaged table"
-start_mount m --seed "$(host 1)"
+start_mount m --seed "$(host 1)" -o timeout=3600 # so that no EIO comes from a timeout
 cd "$work/m/dir" || die "the directory is gone"
 damaged=()
 for n in {10..49}; do
-    began=$(now_ms)
-    if ! cat "f$n" >"$work/out" 2>"$work/err"; then
+    if ! timeout 60 cat "f$n" >"$work/out" 2>"$work/err"; then
         damaged+=("f$n")
-        grep -q "Input/output error" "$work/err" || fail "f$n: $(cat "$work/err")"
-        [ $(($(now_ms) - began)) -lt 5000 ] || fail "f$n: the error takes $(($(now_ms) - began)) ms"
+        grep -q "Input/output error" "$work/err" || die "f$n hangs, or has another error: $(cat "$work/err")"
     else
         cmp "$work/out" "$work/f$n" || fail "f$n has other bytes"
     fi

@@ -24,10 +24,10 @@ for name in removed replaced rewritten; do
 done
 
 start_node 1
-start_mount a --seed "$(host 1)"
+start_mount a --seed "$(host 1)" -o timeout=3600 # so that no EIO comes from a timeout
 cd "$work/a" || die "cd"
 for name in removed replaced rewritten; do
-    timeout 10 cat "$name" >/dev/null 2>"$work/said" && fail "$name can be read"
+    timeout 60 cat "$name" >/dev/null 2>"$work/said" && fail "$name can be read"
     grep -q "Input/output error" "$work/said" || fail "cat $name says $(cat "$work/said")"
 done
 says_damaged() { ts 1 status 2>&1 | grep -q "the only copy of a file whose record cannot be read"; }

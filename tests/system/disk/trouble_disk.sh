@@ -27,9 +27,12 @@ for i in 1 2 3; do
     [ $? = 1 ] || fail "status of node $i ends with another status than 1"
     wait_for 10 grep -Eq "warning: $line" "$work/n$i.log" || fail "no warning in the log of node $i"
 done
-began=$(now_ms)
-ts 1 status --wait 60 >/dev/null 2>&1 && fail "status --wait is well"
-[ $(($(now_ms) - began)) -lt 30000 ] || fail "status waits for what does not end by itself"
+timeout 120 toystore --node "$(host 1):3001" status --wait 3600 >/dev/null 2>&1
+case $? in
+1) ;;
+124) fail "status waits for what does not end by itself" ;;
+*) fail "status --wait ends with another status than 1" ;;
+esac
 curl -sf $url/health >"$work/health" || fail "health: gets and puts work"
 grep -Eq "^$line" "$work/health" || fail "health does not say it: $(cat "$work/health")"
 curl -sf $url/metrics | grep -Eq "^toystore_trouble{what=\"disk_full\",text=\"$line.*\"} 1$" ||

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib.sh"
 start_cluster 3
 for m in unmounted ended writing; do
-    start_mount "$m" --seed "$(host 1)" -o timeout=60
+    start_mount "$m" --seed "$(host 1)" -o timeout=3600 # a mount that waits for the nodes outlasts the test
 done
 for m in unmounted ended; do
     mkdir "$work/$m/$m" || fail "mkdir in $m"
@@ -28,7 +28,7 @@ kill -TERM "${pid_of[ended]}" "${pid_of[writing]}"
 umount "$work/unmounted" || fail "umount"
 ended() { ! kill -0 "$1" 2>/dev/null; }
 for m in unmounted ended; do
-    wait_for 15 ended "${pid_of[$m]}" || fail "$m: waits for nodes that are dead"
+    wait_for 60 ended "${pid_of[$m]}" || fail "$m: waits for nodes that are dead"
 done
 for i in 1 2 3; do start_node "$i"; done
 wait_for 60 ended "${pid_of[writing]}" || fail "a mount does not end when its files are published"

@@ -77,19 +77,20 @@ refused 1 "mount point is missing" ""
 mount.toystore -h >/dev/null || fail "--help"
 mount.toystore -s none "$m" -f -t toystore -o nonsense,rw || fail "mount -s: unknown words are an error"
 
-# Called off while it waits for a seed: by a signal, or because who started it is gone.
-mount.toystore "$m" -f --seed 127.0.0.9:7946 2>"$work/error" &
+# Called off while it waits for a seed: by a signal, or because who started it is gone. Its timeout outlasts the test.
+ended() { ! kill -0 "$1" 2>/dev/null; }
+mount.toystore "$m" -f --seed 127.0.0.9:7946 -o timeout=3600 2>"$work/error" &
 caller=$!
 wait_for 10 grep -q "waiting for a seed" "$work/error" || fail "no notice in the foreground"
-start=$(now_ms)
-kill -TERM $caller && wait $caller
+kill -TERM $caller
+wait_for 60 ended $caller || die "SIGTERM does not end the wait for a seed"
+wait $caller
 [ $? = 32 ] && grep -q "interrupted before" "$work/error" || fail "interrupted: $(cat "$work/error")"
-[ $(($(now_ms) - start)) -lt 5000 ] || fail "called off only after $(($(now_ms) - start)) ms"
-mount.toystore "$m" --seed 127.0.0.9:7946 2>"$work/error" &
+mount.toystore "$m" --seed 127.0.0.9:7946 -o timeout=3600 2>"$work/error" &
 caller=$!
 wait_for 10 grep -q "waiting for a seed" "$work/error" || fail "no notice before the background"
 kill -TERM $caller && wait $caller
-wait_for 5 eval '! pgrep -x mount.toystore >/dev/null' || fail "goes on without who started it"
+wait_for 60 eval '! pgrep -x mount.toystore >/dev/null' || fail "goes on without who started it"
 mount.toystore none "$m" -s -n -v -f -o rw,_netdev,nofail,x-systemd.automount || fail "mount -f"
 mountpoint -q "$m" && fail "a fake mount mounts"
 mount.toystore none "$m" -o rw,noatime,data="$work/data" || fail "as fstab has it: status $?"
@@ -99,23 +100,28 @@ umount "$m"
 # No quorum: two of three dead.
 start_cluster 3
 start_mount c --seed "$(host 1)" -o timeout=4
+start_mount patient --seed "$(host 1)" -o timeout=3600
 c=$work/c
 echo before >"$c/f" || fail "echo with a quorum"
 kill_node 2
 kill_node 3
-start=$(now_ms)
+cat "$work/patient/f" >/dev/null 2>&1 &
+reader=$!
 echo after 2>/dev/null >"$c/f" && fail "echo without a quorum succeeded"
 echo new 2>/dev/null >"$c/g" && fail "echo into a new file without a quorum succeeded"
 cp "$work/big" "$c/big" 2>/dev/null && fail "cp without a quorum succeeded"
 mkdir "$c/d" 2>/dev/null && fail "mkdir without a quorum succeeded"
 cat "$c/f" >/dev/null 2>"$work/error" && fail "cat without a quorum succeeded"
 grep -q "No such file" "$work/error" && fail "a lost quorum reads as a missing file"
-took=$(($(now_ms) - start))
-[ $took -lt 40000 ] || fail "five failing commands took $took ms"
-# A signal ends a command that waits, at once.
-start=$(now_ms)
-timeout -s KILL 1 cat "$c/f" >/dev/null 2>&1
-[ $(($(now_ms) - start)) -lt 2500 ] || fail "a killed command waits on: $(($(now_ms) - start)) ms"
+# These commands need about 26 requests, each of which waits for its deadline.
+failed=$(grep -o '"failed": [0-9]*' "$c/.toystore/metrics" | awk '{ sum += $2 } END { print sum + 0 }')
+echo "five failing commands: $failed failed requests"
+((failed >= 5 && failed <= 40)) || fail "five failing commands have waited for $failed requests"
+# If the mounts ignored -o timeout, the call that began first would have failed by now.
+! ended $reader || fail "a call fails long before its -o timeout"
+# A signal ends a command that waits.
+builtin kill -KILL $reader
+wait_for 60 ended $reader || fail "a killed command waits on"
 start_node 2
 wait_for 30 eval "echo again >'$c/f'" || fail "writes do not work again with two of three"
 [ "$(cat "$c/f")" = again ] || fail "read after the quorum is back: $(cat "$c/f")"

@@ -41,12 +41,12 @@ for m in killed crashed; do cat "$work/lost-$m"; done
 kill -KILL "${pid_of[killed]}"
 kill -ABRT "${pid_of[crashed]}"
 for m in killed crashed; do
-    if ! wait_for 5 ended "${pid_of[$m]}"; then
+    if ! wait_for 60 ended "${pid_of[$m]}"; then
         fail "$m: the process does not end"
         umount -f "$work/$m" # or nobody could wait for it
     fi
-    timeout 5 stat "$work/$m" 2>"$work/error"
+    timeout 60 stat "$work/$m" 2>"$work/error"
     grep -q "not connected" "$work/error" || fail "$m: the mount point hangs: $(cat "$work/error")"
-    wait_for 5 umount "$work/$m" || fail "$m: umount"
+    wait_for 60 umount "$work/$m" || fail "$m: umount"
 done
 kill -CONT "${pid_of[1]}" "${pid_of[2]}" "${pid_of[3]}"

@@ -1,4 +1,5 @@
 """locks.py A B: locks that two processes take, one in each mount (which may be the same)."""
+import ctypes
 import errno
 import fcntl
 import mmap
@@ -193,20 +194,14 @@ def signals():
     other.do("fcntl.flock(fd, fcntl.LOCK_EX)")
     fd = os.open(os.path.join(A, "signals"), os.O_RDWR)
 
-    class Alarm(Exception):
-        pass
-
-    def ring(*_):
-        raise Alarm
-
-    signal.signal(signal.SIGALRM, ring)
-    signal.setitimer(signal.ITIMER_REAL, 0.1)
-    start = time.monotonic()
-    try:
-        fcntl.flock(fd, fcntl.LOCK_EX)
-        check(False, "a lock is granted twice")
-    except Alarm:
-        check(time.monotonic() - start < 1, "the signal came late")
+    # The lock stays taken, so only a signal can end the call. The timer repeats, since the first signal may precede
+    # the call. fcntl.flock() would hide EINTR.
+    libc = ctypes.CDLL(None, use_errno=True)
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
+    error = ctypes.get_errno() if libc.flock(fd, fcntl.LOCK_EX) else 0
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    check(error == errno.EINTR, f"an interrupted wait for a lock ends with: {os.strerror(error)}")
     other.end()
     fcntl.flock(fd, fcntl.LOCK_EX)
     os.close(fd)

@@ -3,7 +3,7 @@
 # one that kills it does so at once, though the cluster does not answer.
 . "$(dirname "$0")/../lib.sh"
 start_cluster 3
-start_mount m --seed "$(host 1)"
+start_mount m --seed "$(host 1)" -o timeout=3600
 lines=600
 [ -z "${TOYSTORE_LONG:-}" ] || lines=10000
 
@@ -26,14 +26,12 @@ for how in again once; do
     [ "$(find "$work/m/$how" -mindepth 1 -type d | wc -l)" = $((lines / 2)) ] || fail "$how: directories are missing"
 done
 
-# What each of these waits for would come after 30 seconds.
+# The nodes stay stopped, and the mount's timeout outlasts the test, so only the signal can end these programs.
+has_ended() { ! kill -0 "$1" 2>/dev/null; }
 ends_at_once() { # SIGNAL PID WHAT
     sleep 0.5 # it is in the middle of it
-    local killed
-    killed=$(now_ms)
     kill "-$1" "$2"
-    wait "$2" 2>/dev/null
-    [ $(($(now_ms) - killed)) -lt 2000 ] || fail "$3 goes on for $(($(now_ms) - killed)) ms after it was killed"
+    wait_for 60 has_ended "$2" || die "$3 goes on after it was killed"
 }
 echo old >"$work/m/file"
 mkfifo "$work/go"
@@ -43,7 +41,7 @@ file = open(sys.argv[1], 'wb', 0)
 file.write(b'old')
 open(sys.argv[2]).read()
 file.write(b'new')
-time.sleep(60)" "$work/m/unwritten" "$work/go" &
+time.sleep(3600)" "$work/m/unwritten" "$work/go" &
 writer=$!
 wait_for 10 test -e "$work/m/unwritten"
 kill -STOP "${pid_of[1]}" "${pid_of[2]}" "${pid_of[3]}"

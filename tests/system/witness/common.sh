@@ -24,10 +24,10 @@ status_says() {
 await_status() { wait_for 90 status_says "$@" || die "status never says: $2"; }
 await_well() { await_status "${1:-1}" "^toystore: ${2:-2 of 2 data nodes and a witness, 2 copies}, ([0-9]+ % full, )?all is well$"; }
 
-start_two_and_a_witness() {
+start_two_and_a_witness() { # [MOUNT OPTION...]
     for i in 1 2 3; do start_member "$i" --expect 3; done
     await_well
-    start_mount m --seed "$(host 1)" --seed "$(host 2)" --seed "$(host 3)"
+    start_mount m --seed "$(host 1)" --seed "$(host 2)" --seed "$(host 3)" "$@"
 }
 
 # write_file NAME KIB: writes random bytes through the mount with an fsync, and keeps a copy.
