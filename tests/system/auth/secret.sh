@@ -72,14 +72,9 @@ client get "$(host 1)" "$work/client" known | grep -q PLAIN-WORDS || fail "a cli
 client hello "$(host 1)" "$work/client" | grep -q "permits only Report and the Coordinate methods" || fail "a client says Hello"
 
 # A thousand who say nothing. While they still come, they push out who is slow to greet.
-client silent "$(host 1)" 1000 >"$work/silent" &
-pid_of[silent]=$!
-wait_for 60 grep -q connected "$work/silent" || fail "the strangers do not come"
-start=$(now_ms)
+client silent "$(host 1)" 1000 toystore --secret-file "$secret_file" --node "$(host 1)" get before/0 >/dev/null ||
+    fail "silent strangers delay a get, or are not sent away"
 check_keys 1 before 5
-[ $(($(now_ms) - start)) -lt 3000 ] || fail "five gets take $(($(now_ms) - start)) ms beside silent strangers"
-wait "${pid_of[silent]}" || fail "silent strangers are not sent away"
-unset "pid_of[silent]"
 
 # Another secret: accepted everywhere, then used everywhere, then alone. The mount is restarted in between.
 secret_is both "$one" "$two"

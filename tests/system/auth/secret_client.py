@@ -2,18 +2,35 @@
 get|hello HOST DIR [KEY]   by TLS, with the client's certificate in DIR; prints the answer
 call HOST DIR METHOD WORD... the same of any method
 relay HOST OWN FILE        passes port 3001 of OWN on to HOST, and notes in FILE what goes through
-silent HOST COUNT          so many connections that say nothing; ends when all were closed"""
+silent HOST COUNT COMMAND... opens so many silent connections. The command must succeed before they time out,
+                           and the node must then close them all"""
+import contextlib
 import select
 import socket
 import ssl
+import subprocess
 import sys
-import time
 
 what, host = sys.argv[1:3]
 
 
 def dial():
     return socket.create_connection((host, 3001), timeout=20)
+
+
+def is_served_beside_silent(count, command):
+    """Returns whether the command ends while the middle one of `count` silent connections is still open. The node
+    keeps the newest 512. If it served them in turn, that one would time out before the command is accepted."""
+    connections = [dial() for _ in range(count)]
+    subprocess.run(command, check=True)
+    middle = select.poll()
+    middle.register(connections[count // 2], select.POLLIN)
+    is_open = not middle.poll(0)
+    for connection in connections:
+        with connection, contextlib.suppress(ConnectionResetError):
+            if connection.recv(1):
+                sys.exit("it is answered")
+    return is_open
 
 
 def text(word):
@@ -59,13 +76,6 @@ elif what == "relay":
         caller.close()
         node.close()
 elif what == "silent":
-    connections = [dial() for _ in range(int(sys.argv[3]))]
-    print("connected", flush=True)
-    end = time.monotonic() + 20
-    for connection in connections:
-        connection.settimeout(max(0.1, end - time.monotonic()))
-        try:
-            if connection.recv(1):
-                sys.exit("it is answered")
-        except ConnectionResetError:
-            pass
+    # On a slow machine, the connections may time out first by chance.
+    if not any(is_served_beside_silent(int(sys.argv[3]), sys.argv[4:]) for _ in range(10)):
+        sys.exit("the command ends only after the silent connections have timed out")

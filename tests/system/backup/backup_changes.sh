@@ -10,6 +10,7 @@ listing() { # DIR: without what changes in a directory as its entries do
         find . -type f -exec md5sum {} + | LC_ALL=C sort)
 }
 back_up() { # NAME
+    last_began_s=$EPOCHSECONDS
     ts 1 backup "$work/$1.tar" --index "$work/index" || fail "backup $1: status $?"
     listing "$tree" >"$work/$1.listing"
 }
@@ -50,7 +51,8 @@ listing "$tree/all" | diff "$work/third.listing" - >"$work/differs" || fail "aft
 
 # Its time, for an alert; and an index of something else is refused.
 metric() { curl -sf "http://127.0.0.1:8001/.toystore/metrics" | sed -n 's/^toystore_last_backup_timestamp_seconds //p'; }
-[ $(($(date +%s) - $(metric))) -lt 300 ] || fail "the time of the last backup: '$(metric)'"
+[ "$(metric)" -ge "$last_began_s" ] && [ "$(metric)" -le "$EPOCHSECONDS" ] ||
+    fail "the time of the last backup: '$(metric)'"
 ts 1 backup "$work/part.tar" stays --index "$work/index" 2>"$work/said" && fail "an index of another directory is taken"
 grep -q "is the index of backups of /" "$work/said" || fail "it says: $(cat "$work/said")"
 [ ! -e "$work/part.tar" ] || fail "and there is a backup all the same"

@@ -5,6 +5,14 @@
 start_cluster 2
 for key in photos/one photos/two phone "photos/with space"; do ts 1 put "$key" x || fail "put $key"; done
 
+# The completion limits its question with timeout(1). This replaces the limit with $limit_s, so that a slow machine
+# still gets its answers, and records the requested limit and the exit status.
+limit_s=120
+timeout() {
+    command timeout "${limit_s:-$1}" "${@:2}"
+    echo "$1 $?" >"$work/question"
+}
+
 offers() { # WORDS OFFERED: behind the node's address; the last word is being typed
     COMP_LINE="toystore --node $(host 1):3001 $1" COMPREPLY=()
     COMP_POINT=${#COMP_LINE}
@@ -53,7 +61,10 @@ offers "remove $(host 3):30" 3001
 
 # No node: nothing is offered, soon.
 kill -STOP "${pid_of[1]}"
-start=$(now_ms)
+rm "$work/question"
+limit_s=
 offers "get ph" ""
-[ $(($(now_ms) - start)) -lt 5000 ] || fail "a node that hangs keeps the prompt waiting"
+read -r requested_s status <"$work/question" || die "the question has no time limit"
+[ "$status" = 124 ] && [ "$requested_s" -lt 5 ] ||
+    fail "a node that hangs keeps the prompt waiting: status $status with a limit of $requested_s s"
 exit 0

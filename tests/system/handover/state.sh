@@ -3,7 +3,7 @@
 # shellcheck source=tests/system/handover/common.sh
 . "$(dirname "$0")/common.sh"
 
-start_cluster 1
+start_cluster 1 --http 8001
 start_mount other --name other --seed "$(host 1)"
 survives() { # NAME DIRECTORY_IN_OTHER [what else to check]
     python3 -B "$here/state.py" "$work/$1" "$work/other/$2" "$work" "${@:3}" || die "$1: status $?"
@@ -21,10 +21,16 @@ flags=$(findmnt --noheadings --output OPTIONS "$work/client")
 "$REAL" none "$work/client" -o remount,restart,noexec,ro || fail "a handover with flags: status $?"
 [ "$(findmnt --noheadings --output OPTIONS "$work/client")" = "$flags" ] || fail "a handover changes mount flags"
 # Between two workers, another mount changes a file without waiting 2 s for the old worker's lease.
-install_script "timeout 1 sh -c 'echo new >>$work/other/leased' && touch $work/quick; exec \"\$REAL\" \"\$@\""
+# The node's requests to the absent worker are refused. One only notifies its watch; each lease adds a recall.
+refusals="curl -sf http://127.0.0.1:8001/.toystore/metrics | sed -n 's/^toystore_rpc_refused_total //p'"
+install_script "{ $refusals; echo new >>$work/other/leased && $refusals; } >$work/refusals; exec \"\$REAL\" \"\$@\""
 echo old >"$work/other/leased"
-changes_quickly() { cat "$work/client/leased" && hand_over client && [ -e "$work/quick" ]; }
-wait_for 30 changes_quickly || fail "the old worker does not return its leases"
+recalls_nothing() {
+    local before after
+    cat "$work/client/leased" && hand_over client && { read -r before && read -r after; } <"$work/refusals" &&
+        echo "$((after - before)) requests were refused" && ((after - before <= 1))
+}
+wait_for 30 recalls_nothing || fail "the old worker does not return its leases"
 install_executable "$REAL"
 unmount client
 

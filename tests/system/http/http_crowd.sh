@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# HTTP with many clients at once: whoever comes after them is answered within a second, however they
-# have left, and also when they stay without asking anything.
+# HTTP with many clients at once: whoever comes after them is answered, however they
+# have left, and also when they stay without asking anything. Neither needs the idle timeout of 60 s.
 . "$(dirname "$0")/../lib.sh"
 
 url=http://127.0.0.1:8001
@@ -11,19 +11,20 @@ descriptors() { ls "/proc/${pid_of[${1:-1}]}/fd" | wc -l; }
 alone=$(descriptors)
 full() { [ "$(descriptors)" -ge $((alone + 2 * connections)) ]; } # each has a socket and an epoll instance
 empty() { [ "$(descriptors)" -le $((alone + 5)) ]; }
-answers_within() { curl -sf --max-time "$1" -o /dev/null "$url/.toystore/status"; }
+is_answered() { curl -sf --max-time 40 -o /dev/null "$url/.toystore/status"; }
 
-crowd() { # REQUEST: 300 connections send it, and wait
-    local fd
-    for _ in {1..300}; do
+crowd() { # REQUEST [COUNT]: 300 connections, or COUNT, send it, and wait
+    local fd i
+    for ((i = 0; i < ${2:-300}; i++)); do
         exec {fd}<>"/dev/tcp/127.0.0.1/${port:-8001}" && printf '%b' "$1" >&$fd || exit 1
     done
     touch "$work/sent"
-    exec sleep 60
+    exec sleep 600
 }
 
-# The node is stopped when they leave, so that it learns of all at once; in the second round it has not
-# even seen that they came.
+# The node is stopped when they leave, so that it learns of all at once; in the later rounds it has not
+# even seen that they came. A full server also closes connections that are idle for 1 s. That would hide
+# a missed disconnect, so the last crowd does not fill it.
 for request in '' 'GET / HT' 'GET /nothing HTTP/1.1\r\nHost: localhost\r\n\r\n'; do
     crowd "$request" &
     pid_of[crowd]=$!
@@ -31,24 +32,26 @@ for request in '' 'GET / HT' 'GET /nothing HTTP/1.1\r\nHost: localhost\r\n\r\n';
     kill -STOP "${pid_of[1]}"
     kill_node crowd
     kill -CONT "${pid_of[1]}"
-    answers_within 1 || fail "a crowd that has sent '$request' leaves a server that answers nobody"
+    is_answered || fail "a crowd that has sent '$request' leaves a server that answers nobody"
 
-    kill -STOP "${pid_of[1]}"
-    rm -f "$work/sent"
-    crowd "$request" &
-    pid_of[crowd]=$!
-    wait_for 10 test -e "$work/sent" || die "the crowd cannot connect"
-    kill_node crowd
-    kill -CONT "${pid_of[1]}"
-    answers_within 1 || fail "a crowd that has only sent '$request' leaves a server that answers nobody"
-    wait_for 10 empty || fail "connections stay open whose clients have gone: $(descriptors), not $alone"
+    for count in 300 100; do
+        kill -STOP "${pid_of[1]}"
+        rm -f "$work/sent"
+        crowd "$request" $count &
+        pid_of[crowd]=$!
+        wait_for 10 test -e "$work/sent" || die "the crowd cannot connect"
+        kill_node crowd
+        kill -CONT "${pid_of[1]}"
+        is_answered || fail "a crowd that has only sent '$request' leaves a server that answers nobody"
+        wait_for 10 empty || fail "connections stay open whose clients have gone: $(descriptors), not $alone"
+    done
 done
 
 # They stay, and say nothing.
 crowd '' &
 pid_of[crowd]=$!
 wait_for 10 full || die "the crowd does not get in"
-answers_within 3 || fail "silent clients keep others from being answered"
+is_answered || fail "silent clients keep others from being answered"
 kill_node crowd
 
 # A client that has closed its own side gets its answer all the same, and the connection ends then.

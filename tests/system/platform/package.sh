@@ -108,8 +108,12 @@ stop_service
 start_service
 wait "${pid_of[service]}" && fail "the service starts without the secret"
 told 5 "^STATUS=.*/etc/toystore/secret: Permission denied" || fail "systemd is not told why"
-timeout 2 runuser -u toystore -- toystored --store memory 2>"$work/out"
-grep -q "warning: /etc/toystore/secret is not used" "$work/out" || fail "without systemd, it is passed over in silence"
+timeout 120 runuser -u toystore -- toystored --store memory 2>"$work/by-hand" &
+by_hand=$!
+wait_for 60 grep -q "warning: /etc/toystore/secret is not used" "$work/by-hand" ||
+    fail "without systemd, it is passed over in silence"
+builtin kill $by_hand
+wait $by_hand
 chmod 644 /etc/toystore/secret
 start_service
 wait "${pid_of[service]}"

@@ -58,8 +58,11 @@ kill -CONT "${pid_of[m]}"
 # ---- a scrape does not wait the 5 s for a stalled node that slow gossip takes to be alive ----
 for i in 5 6; do start_node "$i" --seed "$(host 5)" --partitions 16 --probe-interval 3000 --http "$(host "$i"):8001"; done
 come_to_agree "well 0/1" 5 6
+sleep 5 # the verdict becomes too old to be reused
 kill -STOP "${pid_of[6]}"
-curl -sf -m 4 "http://$(host 5):8001/.toystore/metrics" | grep -q '^toystore_keys ' || fail "the scrape waits"
+get 5 metrics >"$work/scrape"
+grep -q '^toystore_keys ' "$work/scrape" || fail "the scrape fails"
+! grep -x 'toystore_cluster_healthy 0' "$work/scrape" || fail "the scrape has waited for the new verdict"
 is_unhealthy() { get 5 metrics | grep -x 'toystore_cluster_healthy 0'; }
 wait_for 60 is_unhealthy || fail "the metrics keep the verdict from before the stall"
 exit 0
