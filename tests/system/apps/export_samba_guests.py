@@ -77,7 +77,7 @@ class Guest:
 
 def check_paths(guest):
     exits = {"relative": "../staff", "absolute": "/mnt/toy/projects/staff",
-             "past": "/mnt/toy/.toystore/at/before/projects/staff"}
+             "snapshot": "/mnt/toy/.toystore/at/before/projects/staff"}
     for name, target in exits.items():
         os.symlink(target, f"{TOP}/{name}")
         os.symlink(target + "/salaries", f"{TOP}/{name}-file")

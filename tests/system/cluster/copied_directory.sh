@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A copy of a data directory whose node goes on elsewhere stops by itself, says why, and keeps its
-# data (PROTOCOL 7).
+# data (protocol/rollbacks.md#detecting-a-rollback).
 . "$(dirname "$0")/../lib.sh"
 
 # Of a node alone: nobody else can say which is the copy. Who is told to join stops, and keeps its data.

@@ -82,6 +82,6 @@ for i in 1 2 3; do wait_for 60 settled "$i" 3 || die "node $i does not come back
 start_mount again --host "$(host 5)" --seed "$(host 1)"
 cmp "$work/model" "$work/again/large" || fail "the large file differs"
 [ -z "$(ls "$work/again/small")" ] || fail "removed files are back"
-past=$work/again/.toystore/at/before
-diff -r "$work/small" "$past/small" || fail "the snapshot lacks small files"
-cmp "$work/large.before" "$past/large" || fail "the snapshot has another large file"
+snapshot=$work/again/.toystore/at/before
+diff -r "$work/small" "$snapshot/small" || fail "the snapshot lacks small files"
+cmp "$work/large.before" "$snapshot/large" || fail "the snapshot has another large file"

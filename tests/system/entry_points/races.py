@@ -123,22 +123,22 @@ def unconditional_writers_do_not_mix():
 
 
 def preconditions():
-    past = "Sat, 01 Jan 2000 00:00:00 GMT"
+    old_date = "Sat, 01 Jan 2000 00:00:00 GMT"
     for body in b"small", LARGE:
         check(status_of("PUT", "c", body, If_Match="*"), 412, "If-Match: * without a file")
-        check(status_of("PUT", "c", body, If_Unmodified_Since=past), 201, "a date without a file")
+        check(status_of("PUT", "c", body, If_Unmodified_Since=old_date), 201, "a date without a file")
         headers = web(HOST, "HEAD", "c")[1]
         tag, date = headers["ETag"], headers["Last-Modified"]
-        for form in past, "Saturday, 01-Jan-00 00:00:00 GMT", "Sat Jan  1 00:00:00 2000":
+        for form in old_date, "Saturday, 01-Jan-00 00:00:00 GMT", "Sat Jan  1 00:00:00 2000":
             for method in "GET", "PUT", "DELETE":
                 check(status_of(method, "c", body if method == "PUT" else None, If_Unmodified_Since=form),
                       412, f"{method} if unmodified since {form}")
         check(status_of("GET", "c", If_Modified_Since=date), 304, "If-Modified-Since")
-        check(status_of("GET", "c", If_Modified_Since=past), 200, "If-Modified-Since, long ago")
+        check(status_of("GET", "c", If_Modified_Since=old_date), 200, "If-Modified-Since, long ago")
         check(status_of("GET", "c", If_Modified_Since=date, If_None_Match='"x"'), 200, "a tag before a date")
         check(status_of("GET", "c", If_Unmodified_Since="yesterday"), 200, "an invalid date")
         check(status_of("PUT", "c", body, If_None_Match=f'"x", W/{tag}'), 412, "If-None-Match with its tag")
-        check(status_of("PUT", "c", body, If_Match=tag, If_Unmodified_Since=past), 204, "a tag before a date")
+        check(status_of("PUT", "c", body, If_Match=tag, If_Unmodified_Since=old_date), 204, "a tag before a date")
         check(status_of("DELETE", "c", If_Match=tag), 412, "DELETE of an old version")
         check(status_of("PUT", "c", body, If_Match="*"), 204, "If-Match: *")
         check(status_of("DELETE", "c", If_Match=f'{tag}, {web(HOST, "HEAD", "c")[1]["ETag"]}'), 204, "two tags")

@@ -113,9 +113,9 @@ write(other + "/watched/first", b"")
 until("the watch is found", lambda: (IN_CREATE, "first") in read_events(inotify, events))
 if "snapshots" in sys.argv[4:]:
     subprocess.run(["toystore", "--node", "127.0.0.2:3001", "snapshot", "before"], check=True, cwd="/")
-    past = os.open(f"{top}/.toystore/at/before/{os.path.basename(here)}", os.O_RDONLY)
-    past_file = os.open("large", os.O_RDONLY, dir_fd=past)
-    numbers[past_file] = os.stat(past_file).st_ino
+    snapshot = os.open(f"{top}/.toystore/at/before/{os.path.basename(here)}", os.O_RDONLY)
+    snapshot_file = os.open("large", os.O_RDONLY, dir_fd=snapshot)
+    numbers[snapshot_file] = os.stat(snapshot_file).st_ino
     report = os.open(top + "/.toystore/status", os.O_RDONLY)
 os.mkdir("fresh")  # delegated, with -o delegate
 unpublished = os.open("fresh/unpublished", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
@@ -144,8 +144,8 @@ def check(turn):
         assert is_locked(directory + "/flocked", "flock") and is_locked(directory + "/ranges", "lockf"), directory
     assert all(process.poll() is None for process in waiters), "a lock was granted twice"
     if "snapshots" in sys.argv[4:]:
-        os.posix_fadvise(past_file, 0, 0, os.POSIX_FADV_DONTNEED)
-        assert os.pread(past_file, 4 << 20, 0) == LARGE and "mapped" in os.listdir(past)
+        os.posix_fadvise(snapshot_file, 0, 0, os.POSIX_FADV_DONTNEED)
+        assert os.pread(snapshot_file, 4 << 20, 0) == LARGE and "mapped" in os.listdir(snapshot)
         assert os.pread(report, 1, 0) == b"{"
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The past: what stood at a moment is read as it was, whole, whatever has become of it since.
+# Snapshots: each shows the files as they were, complete, whatever has changed since.
 . "$(dirname "$0")/../lib.sh"
 
 # A minute lasts longer than the test, so a snapshot is taken only where the test steps the clock.
@@ -15,26 +15,26 @@ next_minute
 start_cluster 3
 start_mount mount --seed "$(host 1)"
 top=$work/mount
-mkdir "$top/docs" # older than the past
+mkdir "$top/docs" # older than the first snapshot
 head -c 12000000 /dev/urandom >"$top/docs/inside"
 sync "$top"
-"$SHORT_MINUTES" "$(host 1)" $minute_s || die "the past is not kept"
+"$SHORT_MINUTES" "$(host 1)" $minute_s || die "snapshots cannot be enabled"
 
-has_moments() { ts "$1" history | grep -q '\..*\.'; } # with seconds
-gets_moments() { wait_for 2 has_moments "$1" || { next_minute && false; }; }
+has_snapshots() { ts "$1" history | grep -q '\..*\.'; } # with seconds
+gets_snapshots() { wait_for 2 has_snapshots "$1" || { next_minute && false; }; }
 for i in 1 2 3; do # each keeps from now on what it is to keep
-    wait_for 60 gets_moments "$i" || die "node $i has no moment that can be read"
+    wait_for 60 gets_snapshots "$i" || die "node $i has no snapshot that can be read"
 done
 ts 1 config retention 1m:110m || die "no schedule" # by default, a snapshot is kept for ten minutes
 newest() { ts 1 history | awk 'END { print $1 }'; }
 passed() { [[ "$(newest)" > "$1" ]]; }
 now() { date -u +%Y-%m-%dT%H.%M.%S; }
-# The first moment behind what was done just now, once it can be read.
-moment() { # [MINUTES later]
+# Prints the first snapshot that has all changes so far, once it can be read.
+next_snapshot() { # [MINUTES later]
     local done_at
     done_at=$(now)
     next_minute "$@"
-    wait_for 30 passed "$done_at" >&2 || die "no moment comes behind $done_at"
+    wait_for 30 passed "$done_at" >&2 || die "no snapshot follows $done_at"
     ts 1 history | awk -v after="$done_at" '$1 > after { print $1; exit }'
 }
 
@@ -46,7 +46,7 @@ ln -s small "$top/docs/link"
 echo deep >"$top/docs/old/deep"
 cp -a "$top/docs" "$work/kept"
 sync "$top"
-then=$(moment)
+then=$(next_snapshot)
 
 echo two >"$top/docs/small"
 head -c 1000000 /dev/urandom | dd of="$top/docs/inside" bs=1M seek=2 conv=notrunc status=none
@@ -55,7 +55,7 @@ head -c 20000 /dev/urandom >"$top/docs/middle"
 mv "$top/docs/old" "$top/docs/new"
 rm "$top/docs/link"
 echo more >"$top/docs/more"
-later=$(moment)
+later=$(next_snapshot)
 rm -r "$top/docs"
 
 [ "$(ts 1 get --at "$then" docs/small)" = one ] || fail "a small file is not as it was"
@@ -71,23 +71,23 @@ diff -r --no-dereference "$work/kept" "$work/out" || fail "the backup of then is
 [ "$(ts 1 --json history docs/small | grep -o '"kind": "file"' | wc -l)" = 2 ] ||
     fail "as JSON, docs/small has other versions: $(ts 1 --json history docs/small)"
 [[ "$(ts 1 --json config)" == '{"history": "on", "copies": 3, "quotas": []'* ]] || fail "the settings as JSON: $(ts 1 --json config)"
-ts 1 get --at 1999-01-01T00.00 docs/small && fail "a moment is read that is not kept"
+ts 1 get --at 1999-01-01T00.00 docs/small && fail "a snapshot is read that is not kept"
 
-# In a mount each moment is a directory.
+# In a mount each snapshot is a directory.
 at=$top/.toystore/at
 grep -qx "$then" <<<"$(ls "$at")" || fail "$then is not listed"
 diff -r --no-dereference "$work/kept" "$at/$then/docs" || fail "the mount shows another tree"
-[ "$(cat "$at/$later/docs/new/deep")" = deep ] || fail "the later moment lacks the renamed directory"
+[ "$(cat "$at/$later/docs/new/deep")" = deep ] || fail "the later snapshot lacks the renamed directory"
 for change in "touch $at/$then/x" "rm $at/$then/docs/small" "truncate -s 0 $at/$then/docs/large" \
     "mkdir $at/$then/d" "chmod 700 $at/$then/docs"; do
-    LC_ALL=C $change 2>&1 | grep -q "Read-only file system" || fail "the past was changed: $change"
+    LC_ALL=C $change 2>&1 | grep -q "Read-only file system" || fail "a snapshot was changed: $change"
 done
 mkdir "$top/back"
-cp -a "$at/$then/docs" "$top/back/" || fail "nothing can be copied out of the past"
+cp -a "$at/$then/docs" "$top/back/" || fail "nothing can be copied out of a snapshot"
 diff -r --no-dereference "$work/kept" "$top/back/docs" || fail "the copy is another tree"
-mv "$top/back/docs/small" "$at/$then/docs/" 2>/dev/null && fail "a file was moved into the past"
+mv "$top/back/docs/small" "$at/$then/docs/" 2>/dev/null && fail "a file was moved into a snapshot"
 [ -e "$top/back/docs/small" ] || fail "a file that could not be moved is gone"
-ls "$at/1999-01-01T00.00" 2>/dev/null && fail "a moment is shown that is not kept"
+ls "$at/1999-01-01T00.00" 2>/dev/null && fail "a snapshot is shown that is not kept"
 
 # It comes back as it was last.
 ts 1 undelete docs || fail "docs does not come back"
@@ -97,17 +97,17 @@ ts 1 undelete docs && fail "what is there is made again"
 
 ts 1 config retention 1m:30m || die "no schedule" # each snapshot is read below
 
-# A moment in the middle of a deletion has a part of it.
+# A snapshot in the middle of a deletion has a part of it.
 mkdir "$top/docs/many" && touch "$top/docs/many/"{1..40}
-moment >/dev/null
+next_snapshot >/dev/null
 rm "$top/docs/many/"{1..30}
-moment >/dev/null
+next_snapshot >/dev/null
 rm -r "$top/docs/many"
-moment >/dev/null
+next_snapshot >/dev/null
 counts=$(for then in $(ts 1 history | awk '{ print $1 }'); do
     ts 1 ls --at "$then" docs/many 2>/dev/null | wc -l
 done | xargs)
-[[ " $counts" =~ " 40 10 0"$ ]] || die "no moment has ten of docs/many after one with all: $counts"
+[[ " $counts" =~ " 40 10 0"$ ]] || die "no snapshot has ten of docs/many after one with all: $counts"
 ts 1 undelete docs/many 2>"$work/said" || fail "docs/many does not come back"
 grep -q "may have newer versions" "$work/said" || fail "undelete does not say that it went back: $(cat "$work/said")"
 grep -q -e --at "$work/said" && fail "undelete doubts a whole tree: $(cat "$work/said")"
@@ -124,12 +124,12 @@ ts 1 undelete --at "$then" docs/never && fail "what never was comes back"
 
 # After a long gap, a pause or an addition, the missing names may have been deleted on purpose. undelete then
 # restores the newest snapshot, and names the fuller one.
-gap() { moment 7; }
-pause() { moment && moment; }
-addition() { mv "$top/docs/addition/4" "$top/docs/addition/0" && moment; }
+gap() { next_snapshot 7; }
+pause() { next_snapshot && next_snapshot; }
+addition() { mv "$top/docs/addition/4" "$top/docs/addition/0" && next_snapshot; }
 for event in gap pause addition; do
     mkdir "$top/docs/$event" && touch "$top/docs/$event/"{1..4}
-    whole=$(moment)
+    whole=$(next_snapshot)
     rm "$top/docs/$event/"{1..3}
     $event >/dev/null
     rm -r "$top/docs/$event"
@@ -140,11 +140,11 @@ done
 
 # If the deletion began before the previous snapshot, undelete also names the snapshot before that beginning.
 mkdir "$top/docs/steps" && touch "$top/docs/steps/"{1..4}
-whole=$(moment)
+whole=$(next_snapshot)
 rm "$top/docs/steps/1"
-part=$(moment)
+part=$(next_snapshot)
 mv "$top/docs/steps/2" "$top/docs/steps/0"
-moment >/dev/null
+next_snapshot >/dev/null
 rm -r "$top/docs/steps"
 ts 1 undelete docs/steps 2>"$work/said" || fail "docs/steps does not come back"
 grep -q -e "--at $whole or --at $part\$" "$work/said" || fail "undelete does not name $whole and $part: $(cat "$work/said")"
@@ -152,7 +152,7 @@ grep -q -e "--at $whole or --at $part\$" "$work/said" || fail "undelete does not
 # What nobody should have seen is taken out of all of it.
 echo "a secret" >"$top/docs/key"
 cp "$top/docs/large" "$top/docs/film"
-then=$(moment)
+then=$(next_snapshot)
 rm "$top/docs/key" "$top/docs/film"
 ts 1 get --at "$then" docs/key >"$work/key" || fail "docs/key is not there"
 for name in key film; do
@@ -165,10 +165,10 @@ done
 ts 1 history --forget docs/key && fail "it is forgotten twice"
 ts 1 get --at "$then" docs/large | cmp - "$top/docs/large" || fail "another file was forgotten"
 
-# A moment in the middle of a directory's rename has it at one of both names.
+# A snapshot in the middle of a directory's rename has it at one of both names.
 mkdir -p "$top/moves/here"
 echo inside >"$top/moves/here/file"
-began=$(moment)
+began=$(next_snapshot)
 python3 -c 'import os, sys
 os.chdir(sys.argv[1])
 while not os.path.exists(sys.argv[2] + "/enough"):
@@ -177,22 +177,22 @@ while not os.path.exists(sys.argv[2] + "/enough"):
     open(sys.argv[2] + "/renaming", "w").close()' "$top/moves" "$work" &
 pid_of[renamer]=$!
 wait_for 30 test -e "$work/renaming" || fail "the renames do not begin"
-for i in 1 2 3 4; do moment >/dev/null; done
+for i in 1 2 3 4; do next_snapshot >/dev/null; done
 touch "$work/enough"
 wait "${pid_of[renamer]}" || fail "the directory cannot be renamed"
-ended=$(moment)
-moments=$(ts 1 history | awk -v from="$began" -v to="$ended" '$1 > from && $1 < to { print $1 }')
-[ -n "$moments" ] || fail "no moment between $began and $ended"
-for at in $moments; do
+ended=$(next_snapshot)
+snapshots=$(ts 1 history | awk -v from="$began" -v to="$ended" '$1 > from && $1 < to { print $1 }')
+[ -n "$snapshots" ] || fail "no snapshot between $began and $ended"
+for at in $snapshots; do
     name=$(ts 1 ls --at "$at" moves)
     [ "$name" = here/ ] || [ "$name" = there/ ] || fail "at $at there is: $name"
     [ "$(ts 2 get --at "$at" "moves/${name}file")" = inside ] || fail "at $at $name is not whole"
     [ "$(cat "$top/.toystore/at/$at/moves/"*/file)" = inside ] || fail "at $at the mount shows another"
 done
 
-# A moment with a name stays.
+# A snapshot with a name stays.
 ts 1 snapshot release-1 || fail "no snapshot"
-ts 1 config history off && fail "the past is given up with a snapshot in it"
+ts 1 config history off && fail "history is turned off although a named snapshot exists"
 echo three >"$top/docs/small"
 [ "$(ts 1 get --at release-1 docs/small)" = two ] || fail "the snapshot shows something else"
 ts 1 snapshot --release release-1 || fail "the snapshot cannot be given up"

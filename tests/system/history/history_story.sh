@@ -9,10 +9,10 @@ repeat="SEED=$seed $0"
 start_cluster 5
 start_mount a --seed "$(host 1)" -o acl
 start_mount b --seed "$(host 2)" -o acl
-"$SHORT_MINUTES" "$(host 1)" 2 || die "the past is not kept"
-has_moments() { ts "$1" history | grep -q '\..*\.'; } # with seconds
+"$SHORT_MINUTES" "$(host 1)" 2 || die "snapshots cannot be enabled"
+has_snapshots() { ts "$1" history | grep -q '\..*\.'; } # with seconds
 for i in 1 2 3 4 5; do
-    wait_for 60 has_moments "$i" || die "node $i has no moment that can be read"
+    wait_for 60 has_snapshots "$i" || die "node $i has no snapshot that can be read"
 done
 
 here=$(dirname "$0")
@@ -23,9 +23,9 @@ change() { # MOUNT ROUND COUNT
 sync_tree() { find "$work/$1/tree" ! -type l -exec sync {} +; }
 mkdir "$work/a/tree"
 wait_for 10 test -d "$work/b/tree" || die "b does not see the tree"
-check_moment() { # ROUND MOUNT
-    local past=$work/$2/.toystore/at/round-$1
-    python3 "$here/../lib/manifest.py" "$past/tree" "$work/$1.manifest" >"$work/differences" ||
+check_snapshot() { # ROUND MOUNT
+    local snapshot=$work/$2/.toystore/at/round-$1
+    python3 "$here/../lib/manifest.py" "$snapshot/tree" "$work/$1.manifest" >"$work/differences" ||
         fail "$2 shows another tree for round $1: $(head -n 5 "$work/differences")"
 }
 for ((round = 0; round < rounds; round++)); do
@@ -36,7 +36,7 @@ for ((round = 0; round < rounds; round++)); do
     writer_b=$!
     victim=$((round % 4 + 2))
     kill_node $victim
-    [ $round = 0 ] || check_moment $((round - 1)) a
+    [ $round = 0 ] || check_snapshot $((round - 1)) a
     start_node $victim
     wait $writer_a || fail "round $round: a program in a had an error"
     wait $writer_b || fail "round $round: a program in b had an error"
@@ -49,12 +49,12 @@ for ((round = 0; round < rounds; round++)); do
 done
 last=$((rounds - 1))
 rm -r "$work/b/tree" || fail "the tree cannot be removed"
-check_moment $last b
+check_snapshot $last b
 
-# Which moments of the deletion are left depends on the machine's speed. history.sh tests the choice among them.
+# Which snapshots of the deletion are left depends on the machine's speed. history.sh tests the choice among them.
 ts 3 undelete --at "round-$last" tree || fail "the tree does not come back"
 wait_for 10 test -d "$work/b/tree"
 python3 "$here/../lib/manifest.py" "$work/b/tree" "$work/$last.manifest" || fail "it is not as it was"
 for ((round = 0; round < last; round++)); do
-    check_moment $round b
+    check_snapshot $round b
 done

@@ -70,19 +70,19 @@ start_samba() {
 
 check_samba_snapshots() {
     local time
-    must $client "mkdir -p /mnt/past && PASSWD=secret $(recipe 'mount -t cifs' |
-        sed "s|SERVER/files /mnt/files|$server/snapshots /mnt/past|")"
-    check_snapshot /mnt/past/before/files
-    check_snapshot_list /mnt/past
-    must $client 'umount /mnt/past'
+    must $client "mkdir -p /mnt/old && PASSWD=secret $(recipe 'mount -t cifs' |
+        sed "s|SERVER/files /mnt/files|$server/snapshots /mnt/old|")"
+    check_snapshot /mnt/old/before/files
+    check_snapshot_list /mnt/old
+    must $client 'umount /mnt/old'
 
     # As a previous version, once the directories exist again.
     label=versions-smb time=$(find "$native/.toystore/at" -maxdepth 1 -name '2*' -printf '%f\n' | sort | head -n 1)
     mkdir -p "$native/files/old/a/b"
-    must $client "PASSWD=secret $(recipe 'mount -t cifs' | sed "s|SERVER|$server|; s|/mnt/files|/mnt/past|") \
+    must $client "PASSWD=secret $(recipe 'mount -t cifs' | sed "s|SERVER|$server|; s|/mnt/files|/mnt/old|") \
         -o ro,snapshot=@GMT-$(tr -- -T .- <<<"${time:0:16}").00"
-    check_snapshot /mnt/past
-    must $client 'umount /mnt/past'
+    check_snapshot /mnt/old
+    must $client 'umount /mnt/old'
 }
 
 check_samba_guest() {
@@ -91,7 +91,7 @@ check_samba_guest() {
     mount_export "mount -t cifs" 's/user=alice/user=laptop7/; s|/files |/guest |'
     check_confined guest-smb
     for share in files snapshots guest/link guest/../staff; do
-        on $client "PASSWD=secret mount -t cifs -o user=laptop7 //$server/$share /mnt/past && ls /mnt/past" </dev/null \
+        on $client "PASSWD=secret mount -t cifs -o user=laptop7 //$server/$share /mnt/old && ls /mnt/old" </dev/null \
             &>>"$work/commands.log" && die "a guest mounts $share"
     done
 }

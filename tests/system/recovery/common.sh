@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Images and crashes of whole nodes, for the tests of recovery (PROTOCOL 7).
+# Images and crashes of whole nodes, for the tests of recovery (protocol/recovery.md#lost-state).
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 : "${work:?}"
