@@ -8,7 +8,6 @@ make_planned_project "$1" <<'END'
 lint lint
 module unit
 links docs
-lengthy docs
 seeds sim
 short sim
 one system
@@ -16,7 +15,6 @@ two system,threads
 unlisted system
 END
 echo 'feature: one two' >tests/default.txt
-echo docs:lengthy >tests/slow.txt
 
 nothing_is_flaky() { ! grep '^flaky' out || fail "line ${BASH_LINENO[0]}: a test is listed as flaky"; }
 
@@ -56,7 +54,7 @@ started 'links module one one seeds two'
 
 # A system test that fails once fails the qualification.
 PLAN_one=1 run 1 'FAILED: sample:system / one: FAIL' tests/run --all --strict docs system
-started 'lengthy links lint one two unlisted'
+started 'links lint one two unlisted'
 trace_matches '^\+lint -lint '
 nothing_is_flaky
 
@@ -65,9 +63,6 @@ echo 'int main(void) { int unused; return 0; }' >spare.c
 echo "add_languages('c')
 executable('spare', 'spare.c', build_by_default: false)" >>meson.build
 run 1 'unused variable' .ci/run
-
-echo unit:renamed >tests/slow.txt
-run 1 "'renamed' is not a unit test" tests/run
 
 echo 'feature: one module' >tests/default.txt
 run 1 "'module' is not a system test" tests/run

@@ -17,7 +17,6 @@ make_planned_project() {
         tests+=" workdir: meson.project_source_root(), env: {'BUILD': meson.project_build_root()})"$'\n'
     done
     make_sample_project "$1" <<<"$tests"
-    : >tests/slow.txt
     # The stages name some tests that the sample lacks.
     while read -r name; do
         [[ $tests == *"test('${name#*:}'"* ]] || sed -i "s/ $name\b//" tests/stages.txt

@@ -106,20 +106,17 @@ def main() -> None:
     parser.add_argument("directory", type=Path, help="the build directory, which has the name of its build")
     parser.add_argument("selectors", metavar="SELECTOR", nargs="+")
     parser.add_argument("--stage", help="leave out the tests of other stages; see stages.txt")
-    parser.add_argument("--without-slow", action="store_true", help="leave out the tests of slow.txt")
     parser.add_argument("--not-passed", action="store_true", help="leave out the tests that the last run has passed")
     parser.add_argument("--allowed-skips", metavar="LIST", help="a skip that LIST lacks has not passed")
     parser.add_argument("--every-source", action="store_true", help="add targets that compile every source once")
     options = parser.parse_args()
 
     tests = read_tests(options.directory)
-    slow = [row[0] for row in read_rows("slow.txt")] if options.without_slow else []
-    for selector in options.selectors + slow:
+    for selector in options.selectors:
         if ":" in selector and not any(test.matches(selector) for test in tests):
             suite, _, name = selector.partition(":")
             sys.exit(f"tests/run: '{name}' is not a {suite} test")
     selected = [test for test in tests if any(map(test.matches, options.selectors))]
-    selected = [test for test in selected if not any(map(test.matches, slow))]
     if options.stage:
         stages = read_stages()
         selected = [test for test in selected if stage_of(test, options.directory.name, stages) == options.stage]
