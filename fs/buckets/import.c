@@ -1,7 +1,7 @@
 /* Imports the versions of an S3 object into a bucket; see import.h. */
 #include "buckets/import_priv.h"
 
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "client/connection/dial.h"
 #include "cli/snapshot_time.h"
 #include "cli/mistyped_argument_warnings.h"
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 #include "system/release.h"
 
 #include <getopt.h>

@@ -5,7 +5,7 @@
 
 #include "cli/snapshot_time.h"
 #include "client/size.h"
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 #include "rules/snapshot_schedule.h"
 
 #include <unistd.h>

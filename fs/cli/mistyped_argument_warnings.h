@@ -1,5 +1,6 @@
-/* Warnings about arguments of toystore(1) that are valid, but probably mistyped (mistyped.h). The
- * command still runs with the literal value, because a script may mean it. */
+/* Warnings about arguments of toystore(1) that are valid, but probably mistyped
+ * (mistyped_values.h). The command still runs with the literal value, because a script may mean it.
+ */
 #ifndef TOYSTORE_FS_CLI_MISTYPED_ARGUMENT_WARNINGS_H
 #define TOYSTORE_FS_CLI_MISTYPED_ARGUMENT_WARNINGS_H
 

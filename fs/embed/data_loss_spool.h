@@ -1,9 +1,10 @@
-/* Local files (spool.h) with the reports of lost data that a mount could not deliver to its cluster
- * (protocol/losses.md#recording-a-loss). Any later mount or command delivers them. */
+/* Local files (undelivered_data_spool.h) with the reports of lost data that a mount could not
+ * deliver to its cluster (protocol/losses.md#recording-a-loss). Any later mount or command delivers
+ * them. */
 #ifndef TOYSTORE_FS_EMBED_DATA_LOSS_SPOOL_H
 #define TOYSTORE_FS_EMBED_DATA_LOSS_SPOOL_H
 
-#include "system/spool.h"
+#include "system/undelivered_data_spool.h"
 
 /* Returns where undelivered reports of lost data are saved. `cluster` is the cluster's id in
  * hex. */

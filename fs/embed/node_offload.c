@@ -2,7 +2,7 @@
 #include "embed/node_offload.h"
 
 #include "base/bulk_buffer.h"
-#include "io/offload.h"
+#include "io/large_value_threads.h"
 #include "embed/node_thread.h"
 
 #include <stdlib.h>

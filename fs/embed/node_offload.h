@@ -1,4 +1,5 @@
-/* node_offload: lets the servers in a node's process use its bulk threads (io/offload.h). */
+/* node_offload: lets the servers in a node's process use its bulk threads
+ * (io/large_value_threads.h). */
 #ifndef TOYSTORE_NODE_OFFLOAD_H
 #define TOYSTORE_NODE_OFFLOAD_H
 

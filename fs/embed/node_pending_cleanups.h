@@ -1,12 +1,13 @@
 /* node_pending_cleanups: the unfinished cleanups of a process with a node
  * (fs/core/store/pending_cleanups.h), at its start and its end. Those that remain at the end go
- * into a spool (spool.h), from which a later node or command on this machine takes them.
+ * into a spool (undelivered_data_spool.h), from which a later node or command on this machine takes
+ * them.
  *
  * Except for the first two, these functions block. Call them on one thread, not the node's. */
 #ifndef TOYSTORE_FS_EMBED_NODE_PENDING_CLEANUPS_H
 #define TOYSTORE_FS_EMBED_NODE_PENDING_CLEANUPS_H
 
-#include "system/spool.h"
+#include "system/undelivered_data_spool.h"
 
 struct leftovers;
 struct toystore;

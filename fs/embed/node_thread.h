@@ -7,7 +7,7 @@
 #include "base/base.h"
 #include "base/text_file.h"
 #include "fs/core/chunks/transfer_queue.h"
-#include "system/spool.h"
+#include "system/undelivered_data_spool.h"
 
 #include <pthread.h>
 

@@ -1,7 +1,7 @@
 /* The off-site mirror: its sender and its receiver (toystore-mirror(7)).
  *
  * Each function returns only after a complete success. After a failure, it prints the cause and
- * ends the process with the command's exit status (run.h). */
+ * ends the process with the command's exit status (run_context.h). */
 #ifndef TOYSTORE_FS_MIRROR_MIRROR_H
 #define TOYSTORE_FS_MIRROR_MIRROR_H
 

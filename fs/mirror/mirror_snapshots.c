@@ -48,8 +48,8 @@ const char *cut_text(const struct cut *cut)
 
 /* ---- parts ---- */
 
-/* If `text` is a ".part" snapshot name (vfs/mirror_name.h) of the run's mirror, returns the id of
- * the snapshot that it belongs to; otherwise 0. */
+/* If `text` is a ".part" snapshot name (vfs/mirror_snapshot_name.h) of the run's mirror, returns
+ * the id of the snapshot that it belongs to; otherwise 0. */
 static uint32_t cut_of_part(const struct run *run, const char *text, uint32_t *ret_receiver)
 {
     struct mirror_name name;

@@ -1,10 +1,10 @@
 /* The named snapshots of one side of a mirror. A *cut* is one state of the source, of which each
- * side has a snapshot; vfs/mirror_name.h has their names. */
+ * side has a snapshot; vfs/mirror_snapshot_name.h has their names. */
 #ifndef TOYSTORE_FS_MIRROR_MIRROR_SNAPSHOTS_H
 #define TOYSTORE_FS_MIRROR_MIRROR_SNAPSHOTS_H
 
 #include "client/overlay/mirror_targets.h"
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 
 struct cut {
     /* The snapshot's parsed name; name.cut is 0 if there is no such snapshot. */

@@ -6,7 +6,7 @@
 #define TOYSTORE_FS_MIRROR_PEER_CONNECTION_H
 
 #include "mirror/format/stream.h"
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 #include "tree/scratch_file_buffer.h"
 
 struct link;

@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_MIRROR_TREE_ACCESS_H
 
 #include "client/scan/scanned_tree.h"
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 
 /* Opens the snapshot taken at `time_us`, for a scan of the mirrored directory. */
 void trees_open_snapshot(struct scanned_tree *scanned, const struct run *run, uint64_t time_us,

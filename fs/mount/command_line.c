@@ -3,7 +3,7 @@
  * tell them apart. */
 #include "mount/command_line.h"
 
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 #include "system/release.h"
 
 #include <stdio.h>

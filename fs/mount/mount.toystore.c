@@ -3,7 +3,7 @@
  * The parent forks before any thread starts, and waits for the child's result; the child starts the
  * node, waits until it serves, mounts, and serves the kernel on the node's own thread. The main
  * thread then sleeps until a signal, an umount or the node ends it; open files are published first,
- * and the HTTP and S3 servers end their requests (s3/orderly_stop.h). In a handover
+ * and the HTTP and S3 servers end their requests (s3/graceful_shutdown.h). In a handover
  * (handover/handover.h), another process of this program takes the mount over. */
 #include "startup/directory.h"
 #include "mount/mount_priv.h"

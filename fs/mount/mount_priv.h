@@ -1,4 +1,5 @@
-/* mount_priv: the state of the process mount.toystore, shared by its main file and mount_node.c. */
+/* mount_priv: the state of the process mount.toystore, shared by its main file and node_startup.c.
+ */
 #ifndef TOYSTORE_FS_MOUNT_MOUNT_PRIV_H
 #define TOYSTORE_FS_MOUNT_MOUNT_PRIV_H
 
@@ -6,7 +7,7 @@
 #include "mount/command_line.h"
 #include "mount/handover/handover.h"
 #include "mount/port_selection.h"
-#include "s3/orderly_stop.h"
+#include "s3/graceful_shutdown.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -40,7 +41,7 @@ struct mount {
 /* Logs to standard error or to syslog. `arg` is the mount, and `level` goes from 0 (error) to 3. */
 void log_line(void *arg, int level, const char *line);
 
-/* ---- mount_node.c ---- */
+/* ---- node_startup.c ---- */
 
 /* Starts the node and joins the cluster. Starts again on other ports if the chosen ones turn out to
  * belong to a storage node that is down. Returns 0, or a negative errno with a message in `error`.

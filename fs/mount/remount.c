@@ -1,7 +1,7 @@
 /* Implements `mount -o remount`; see remount.h. */
 #include "mount/remount.h"
 #include "mount/command_line.h"
-#include "mount/fuse/handover_wire.h"
+#include "mount/fuse/process_handover_messages.h"
 #include "mount/mount_table.h"
 #include "mount/mount_namespace.h"
 

@@ -18,7 +18,7 @@ s3_text_sources = files(
   'xml_write.c',
   )
 s3_sources = files(
-  'request_admission.c',
+  'request_checks.c',
   'auth/request_authentication.c',
   'auth/access_key_cache.c',
   'request_body.c',
@@ -26,7 +26,7 @@ s3_sources = files(
   'health.c',
   'md5_queue.c',
   'metrics.c',
-  'orderly_stop.c',
+  'graceful_shutdown.c',
   'open_upload_cache.c',
   'reply.c',
   'server.c',

@@ -3,7 +3,7 @@
 #include "s3/name_validation.h"
 
 #include "base/utf8.h"
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 
 #include <toystore/toystore.h>
 

@@ -12,7 +12,7 @@ enum { S3_KEY_MAX = 1024 }; /* most bytes in an object key */
  * start with ".", except lost+found. CreateBucket has stricter rules. */
 bool s3_is_bucket_name(const char *name);
 /* The name that is appended to a directory object's key to form the hidden key that holds its
- * object lock (versions/directory_lock.c). */
+ * object lock (versions/directory_object_lock.c). */
 #define S3_STAND_IN_NAME ".toystore-directory-lock"
 /* Returns true if object keys may not contain `name`: it is the hidden name that holds a
  * directory's object lock (S3_STAND_IN_NAME), or names a directory with files that a mirror is

@@ -69,8 +69,8 @@ struct s3_request {
     size_t bucket_xattr_count;
     struct bucket_settings settings;
     /* Lower and upper bound of the current time by the cluster's trusted clock
-     * (vfs/trusted_clock.h), read for a change under object lock. The upper bound is an offset from
-     * the monotonic clock, since an upload takes time. */
+     * (vfs/trusted_expiry_clock.h), read for a change under object lock. The upper bound is an
+     * offset from the monotonic clock, since an upload takes time. */
     int64_t earliest_ns, latest_offset_ns;
 
     /* `version` is the object version that was inspected or will be stored. `new_version` is the ID

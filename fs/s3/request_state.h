@@ -1,7 +1,7 @@
 /* request_state: the server's side of a request (request.h), shared by the files that serve it.
  *
  * An exchange has two owners: its connection, until `gone`, and its handler, until `ended`. The
- * steps before the handler (request_admission.c) count as the handler. The exchange is freed when
+ * steps before the handler (request_checks.c) count as the handler. The exchange is freed when
  * both have released it. The handler's callbacks run only from the exchange's timer, never inside a
  * handler of the connection. */
 #ifndef TOYSTORE_FS_S3_REQUEST_STATE_H
@@ -145,7 +145,7 @@ void s3_exchange_resume(struct s3_exchange *exchange);
 void s3_exchange_end(struct s3_exchange *exchange);
 void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *kind);
 
-/* ---- request_admission.c: from the headers to the handler ---- */
+/* ---- request_checks.c: from the headers to the handler ---- */
 void s3_admit(struct s3_exchange *exchange);
 /* Continues the checks of a request after s3_identify() has checked its signature. */
 void s3_admit_identified(struct s3_exchange *exchange);

@@ -1,6 +1,6 @@
-/* cleanup_journal: the durable cleanup notes (vfs/cleanup_note.h) of one tree that is being removed
- * or copied. It is a single record, named after the tree's id in the trash list. The next reaper of
- * that tree replays it. */
+/* cleanup_journal: the durable cleanup notes (vfs/deletion_journal_entry.h) of one tree that is
+ * being removed or copied. It is a single record, named after the tree's id in the trash list. The
+ * next reaper of that tree replays it. */
 #ifndef TOYSTORE_FS_TREE_CLEANUP_JOURNAL_H
 #define TOYSTORE_FS_TREE_CLEANUP_JOURNAL_H
 

@@ -11,7 +11,7 @@
 
 #include "base/external_sorter.h"
 #include "tree/cleanup_journal.h"
-#include "vfs/vfs_cleanup.h"
+#include "vfs/vfs_resumable_deletion.h"
 #include "vfs/vfs_extents.h"
 #include "vfs/vfs_fingerprint.h"
 #include "vfs/vfs_handle.h"

@@ -15,7 +15,7 @@ fs_names += [
   'tree/tree_delete_batch.c',
   'tree/scratch_file_buffer.c',
   'tree/scratch_file_table.c',
-  'tree/trash_claim.c',
+  'tree/trash_entry_lease.c',
   'tree/trash_job.c',
   'tree/trash_background_purge.c',
   'tree/trash_list.c',

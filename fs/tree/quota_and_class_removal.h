@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_TREE_QUOTA_AND_CLASS_REMOVAL_H
 #define TOYSTORE_FS_TREE_QUOTA_AND_CLASS_REMOVAL_H
 
-#include "tree/trash_claim.h"
+#include "tree/trash_entry_lease.h"
 
 #define KEY_REMOVED_QUOTAS  ".toystore/config/removed-quotas"
 #define KEY_REMOVED_CLASSES ".toystore/config/removed-classes"

@@ -10,7 +10,7 @@
 #include "fs/core/store/fs_priv.h"
 #include "rules/delegation.h"
 #include "tree/cleanup_journal.h"
-#include "vfs/vfs_cleanup.h"
+#include "vfs/vfs_resumable_deletion.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_TREE_TREE_DELETE_H
 #define TOYSTORE_FS_TREE_TREE_DELETE_H
 
-#include "tree/trash_claim.h"
+#include "tree/trash_entry_lease.h"
 #include "vfs/vfs.h"
 
 /* Reports that an S3 bucket with object versions was moved to `path` instead of being deleted

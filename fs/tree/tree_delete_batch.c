@@ -5,7 +5,7 @@
 #include "tree/quota_and_class_removal.h"
 #include "tree/cleanup_journal.h"
 #include "vfs/bucket_settings.h"
-#include "vfs/vfs_cleanup.h"
+#include "vfs/vfs_resumable_deletion.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
 

@@ -5,7 +5,7 @@
  * overdue, by the intervals of backup_mirror_intervals.h. */
 #include "verdict/verdict_priv.h"
 
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 #include "verdict/backup_mirror_failures.h"
 #include "verdict/backup_mirror_intervals.h"
 

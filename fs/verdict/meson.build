@@ -1,8 +1,8 @@
 # The health of the whole cluster, for the command line and the HTTP server.
 verdict_lib = static_library('toystore_verdict', files(
   'absent_nodes.c',
-  'displaced_s3_buckets.c',
-  'trusted_clock_warnings.c',
+  'locked_bucket_rename_warnings.c',
+  'trusted_expiry_clock_warnings.c',
   'clock_offsets.c',
   'rebalance_estimate.c',
   'backup_mirror_failures.c',
@@ -14,7 +14,7 @@ verdict_lib = static_library('toystore_verdict', files(
   'rebalance.c',
   'stored_health_records.c',
   'refused_handshakes.c',
-  'remedy_safety_checks.c',
+  'suggested_fix_safety_checks.c',
   'routine_background_work.c',
   'secret_rotation.c',
   'stalled_rebalance.c',

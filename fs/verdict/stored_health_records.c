@@ -9,7 +9,7 @@
 #include "verdict/backup_mirror_failures.h"
 #include "verdict/backup_mirror_intervals.h"
 #include "tree/trash_list.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 
 static const char *const keys[RECORD_COUNT] = {[RECORD_LOSSES] = KEY_LOSSES,
                                                [RECORD_SNAPSHOTS] = KEY_HISTORY,

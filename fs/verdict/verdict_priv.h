@@ -146,7 +146,7 @@ void judge_admissions(struct judgement *judgement);
  * (Hello). */
 bool member_refuses(const struct judgement *judgement, const struct judged_member *member);
 
-/* ---- remedy_safety_checks.c ---- */
+/* ---- suggested_fix_safety_checks.c ---- */
 
 /* Returns true if any member reports a health warning of this kind. */
 bool any_member_reports(const struct judgement *judgement, const char *what);

@@ -11,7 +11,7 @@
 #include "fs/core/store/internal_record.h"
 #include "rules/hidden_bucket_dirs.h"
 #include "rules/key.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdlib.h>

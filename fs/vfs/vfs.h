@@ -4,7 +4,8 @@
  * referenced. This module does that work and then makes the same requests (requests/fs.h), so
  * setgid directories, default ACLs, quotas, hard links and the check of the parent after a create
  * are the mount's own code. It checks no permissions, and creates files as root with umask 022
- * unless that would give a user more access than their directory does (inodes/parent.c).
+ * unless that would give a user more access than their directory does
+ * (inodes/parent_update_and_inherit.c).
  *
  * Everything runs on the face's thread. A call copies its arguments and calls `done` exactly once,
  * never before it returns. Any number of calls may be in progress: start several to hide round

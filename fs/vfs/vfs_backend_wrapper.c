@@ -1,7 +1,7 @@
 /* Wraps the store backend for the file layer of a vfs. The file layer reduces every failure to an
  * errno, so this face notes the status and message on the way, and which answers came without a
  * quorum. It also applies the caller's timeout and quorum settings. */
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdio.h>

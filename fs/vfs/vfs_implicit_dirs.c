@@ -1,14 +1,14 @@
 /* Implicit and hidden directories (vfs_install.h): creating, confirming and pruning them.
  *
  * rmdir seals a directory, lists it, and deletes it if the seal is still there
- * (entries/rmdir_seal.c). A client that reads the directory without a seal after it has seen an
- * entry therefore knows that no rmdir can miss that entry. A mount that finds the directory gone
+ * (entries/rmdir_empty_check.c). A client that reads the directory without a seal after it has seen
+ * an entry therefore knows that no rmdir can miss that entry. A mount that finds the directory gone
  * recreates it, if necessary under another name. That would change an object's key, so an
  * installation removes what it has put and resolves its path again. It confirms every ancestor,
  * because another installation may have created one of them in a removed directory. */
 #include "fs/core/chunks/firm.h"
-#include "fs/core/entries/dir_prefix.h"
-#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/dir_key_prefix.h"
+#include "fs/core/entries/rmdir_empty_check.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/conditional_rmdir.h"
 #include "fs/core/store/s3_bucket_xattr.h"

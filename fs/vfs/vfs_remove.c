@@ -4,7 +4,7 @@
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_priv.h"
 
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 
 bool vfs_condition_holds(const struct vfs_condition *condition, const struct vfs_node *node)
 {

@@ -2,7 +2,7 @@
 #include "vfs/vfs_trash.h"
 
 #include "fs/core/entries/bucket_removal_check.h"
-#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/rmdir_empty_check.h"
 #include "fs/core/entries/stale_dir_name.h"
 #include "fs/core/entries/trash.h"
 #include "vfs/vfs_install_priv.h"

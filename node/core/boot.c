@@ -31,7 +31,7 @@
 #include "core/replica/snapshot_audit_progress.h"
 #include "core/replica/recent_writes_journal.h"
 #include "core/replica/retained_data.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 #include "core/replica/tree.h"
 #include "core/report/health.h"
 #include "core/report/lost_data.h"

@@ -13,7 +13,7 @@
 #include "io/disks/body_store_backend.h"
 #include "io/disks/write_health.h"
 #include "io/driver.h"
-#include "io/offload.h"
+#include "io/large_value_threads.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/startup_state_file.h"
 #include "io/store/reader_threads.h"

@@ -2,7 +2,7 @@
 
 #include "base/name_quoting.h"
 #include "base/text_file.h"
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 
 #include <arpa/inet.h>
 #include <assert.h>

@@ -3,7 +3,7 @@
 #include "options/options.h"
 
 #include "base/name_quoting.h"
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 /* judge: conditions, changes and the bookkeeping of a register's chain. */
 #include "rules/judge.h"
 #include "rules/content_version.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 #include "rules/sloppy_put_in_snapshot.h"
 
 #include <sys/stat.h>

@@ -3,20 +3,20 @@
  *
  * A version of a file record is *torn* if it has FLAG_UNSYNCED and KEY_TORN_FILES lists its file.
  * So is the missing record of such a file.
- * The list has the format of rules/lost_parts.h, but is in the order of the additions. */
+ * The list has the format of rules/lost_data_id_list.h, but is in the order of the additions. */
 #ifndef TOYSTORE_RULES_TORN_FILES_H
 #define TOYSTORE_RULES_TORN_FILES_H
 
 #include "rules/key.h"
 #include "rules/content_version.h"
-#include "rules/lost_parts.h"
+#include "rules/lost_data_id_list.h"
 
 #define KEY_TORN_FILES ".toystore/config/torn-files"
 
 /* In the attributes of a file record: it has the file's first contents, which were published
  * without a sync, and for which no fsync has succeeded. A record without the flag may have been
  * fsynced, and never gets it later. The bit has another meaning for a directory; bits 28 to 30
- * belong to requests (rules/put_flags.h, rules/delegation.h). */
+ * belong to requests (rules/request_flags.h, rules/delegation.h). */
 #define FLAG_UNSYNCED (1U << 31)
 
 /* Returns true if `later` is the version `earlier` after a node has emptied the file because a

@@ -3,7 +3,7 @@
 #include "fuzz.h"
 
 #include "vfs/bucket_settings.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 
 void fuzz_one(struct slice bytes)
 {

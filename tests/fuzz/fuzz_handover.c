@@ -5,7 +5,7 @@
 
 #include <fcntl.h>
 
-enum { CHECKSUM_AT = 22, HEAD_SIZE = 30 }; /* see mount/handover/state.h */
+enum { CHECKSUM_AT = 22, HEAD_SIZE = 30 }; /* see mount/handover/saved_mount_state.h */
 
 static bool restores(struct slice bytes, struct buf *again)
 {

@@ -5,7 +5,7 @@
 #include "core/core.h"
 #include "core/members/members_priv.h"
 #include "core/members/rollback_detection.h"
-#include "core/repair/scrub_keys.h"
+#include "core/repair/scrub_key_progress.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/swim/known_clients.h"

@@ -11,7 +11,7 @@
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "rules/key.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 #include "sim/client.h"
 #include "sim/sim.h"
 #include "wire/record.h"

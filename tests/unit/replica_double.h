@@ -21,7 +21,7 @@
 #include "rules/key.h"
 
 #include "core/replica/snapshot_audit_progress.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 #include "disk_double.h"
 
 #include <stdio.h>

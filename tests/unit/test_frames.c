@@ -2,7 +2,7 @@
 #include "base/prng.h"
 #include "rules/compression_frames.h"
 #include "rules/shards.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 #include "wire/record.h"
 
 #include <setjmp.h>

@@ -9,7 +9,7 @@
 
 #include "link_file.h"
 
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/segments.h"
 
 #define BUCKETS_ROOM ".toystore/names/"

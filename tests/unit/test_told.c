@@ -1,5 +1,6 @@
 /* Directories that one mount renames while the kernel of another knows them: each of their nodes
- * stays where that kernel has it, or it could tell ESTALE to whoever looks (dir_dentry.c). */
+ * stays where that kernel has it, or it could tell ESTALE to whoever looks (kernel_dir_dentries.c).
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

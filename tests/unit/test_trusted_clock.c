@@ -1,5 +1,5 @@
 /* The rules of the trusted clock, with three processes whose wall clocks jump and that restart. */
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * older members, missing records, and ages of days. */
 #include "rules/snapshot_settings.h"
 #include "tree/trash_list.h"
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 #include "report_json.h"
 #include "verdict/backup_mirror_failures.h"
 #include "verdict/backup_mirror_intervals.h"

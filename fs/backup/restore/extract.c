@@ -13,7 +13,7 @@
 #include "backup/restore/bucket_access.h"
 #include "backup/restore/bucket_restore.h"
 #include "backup/restore/deletions.h"
-#include "backup/restore/extract_access.h"
+#include "backup/restore/source_parent_permissions.h"
 #include "backup/restore/extract_job.h"
 #include "backup/restore/directory_rename_check.h"
 

@@ -85,7 +85,8 @@ struct extraction {
     /* Directory of the previous hard link's target; or zeroed. */
     struct open_directory target_parent;
     /* Directory search (x) permissions that kept users out of the backup's source, and that the
-     * target lacks: those of its parents, and those plus the source's own (extract_access.h). */
+     * target lacks: those of its parents, and those plus the source's own
+     * (source_parent_permissions.h). */
     struct barriers barriers_above, barriers_within;
     /* True once a member's permissions were restricted as the source's parents did, and that was
      * printed. */

@@ -7,7 +7,7 @@
 #include "backup/restore/bucket_access.h"
 #include "backup/restore/bucket_restore.h"
 #include "backup/restore/chain_position_record.h"
-#include "backup/restore/extract_access.h"
+#include "backup/restore/source_parent_permissions.h"
 #include "backup/restore/implied_directories.h"
 #include "backup/restore/directory_rename_check.h"
 #include "backup/restore/path_selection.h"

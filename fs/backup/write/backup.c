@@ -1,13 +1,13 @@
-/* toystore backup; see backup.h. scan_passes.h writes the archive, and index_file.h has the order
- * in which the archive and the index become durable. */
+/* toystore backup; see backup.h. rescan_until_stable.h writes the archive, and index_file.h has the
+ * order in which the archive and the index become durable. */
 #include "backup/write/backup.h"
 
 #include "client/access/parent_permissions.h"
 #include "backup/format/incremental_chain.h"
 #include "backup/write/index_file.h"
-#include "backup/write/scan_passes.h"
+#include "backup/write/rescan_until_stable.h"
 #include "client/settings/job_outcome_record.h"
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "client/settings/snapshots.h"
 #include "client/spill_file.h"
 #include "client/settings/snapshot_settings.h"

@@ -5,7 +5,7 @@
 #include "backup/format/bucket_member.h"
 #include "backup/format/format.h"
 #include "buckets/bucket.h"
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "client/spill_file.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_snapshot_exclusion.h"

@@ -1,7 +1,7 @@
 /* Keeps an incremental backup from listing lost files as deleted; see data_loss_guard.h. */
 #include "backup/write/data_loss_guard.h"
 
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 
 /* Returns true if an indexed path is gone, or is now another file type or another directory. An
  * index entry with mode 0 has no known type, so it never counts as replaced. */

@@ -1,5 +1,6 @@
-/* toystore clock: shows the trusted time of object locks and lifecycle rules (vfs/trusted_clock.h)
- * and the offsets of the members' clocks, or confirms that the clocks are right. */
+/* toystore clock: shows the trusted time of object locks and lifecycle rules
+ * (vfs/trusted_expiry_clock.h) and the offsets of the members' clocks, or confirms that the clocks
+ * are right. */
 #include "cli/cli.h"
 #include "cli/columns.h"
 #include "client/settings/change_log.h"
@@ -7,7 +8,7 @@
 #include "base/clock.h"
 #include "base/utc_format.h"
 #include "fs/core/store/internal_record.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 #include "fs/core/store/report_decode.h"
 #include "verdict/verdict.h"
 

@@ -7,7 +7,7 @@
 #include "client/settings/job_outcome_record.h"
 #include "client/settings/setting_update.h"
 #include "cli/parse/time_and_duration.h"
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 #include "verdict/backup_mirror_failures.h"
 #include "verdict/backup_mirror_intervals.h"
 #include "wire/types.h"

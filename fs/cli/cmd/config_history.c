@@ -5,8 +5,8 @@
 #include "cli/columns.h"
 #include "client/size.h"
 #include "client/settings/snapshot_settings.h"
-#include "options/mistyped.h"
-#include "vfs/mirror_name.h"
+#include "options/mistyped_values.h"
+#include "vfs/mirror_snapshot_name.h"
 
 #include <stdio.h>
 #include <stdlib.h>

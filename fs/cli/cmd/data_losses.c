@@ -2,8 +2,8 @@
  * loss that arrives or grows after a listing has a higher number than any in that listing. */
 #include "cli/cli.h"
 #include "client/settings/change_log.h"
-#include "client/losses/loss_guard.h"
-#include "client/losses/loss_pending.h"
+#include "client/losses/backup_mirror_loss_guard.h"
+#include "client/losses/unrecorded_losses.h"
 #include "client/losses/loss_record.h"
 
 #include "base/json.h"

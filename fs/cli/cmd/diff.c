@@ -5,7 +5,7 @@
  * this process ends. A failed read stops the process (client/fatal_exit.h) before any line is
  * printed.
  */
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "client/settings/snapshot_settings.h"
 #include "cli/cli.h"
 #include "cli/snapshot_time.h"
@@ -105,7 +105,7 @@ static unsigned long long find_loss(struct cli *cli, struct removals *removals)
     return number;
 }
 
-/* A lost name looks like a deletion (loss_guard.h). Returns an exit status. */
+/* A lost name looks like a deletion (backup_mirror_loss_guard.h). Returns an exit status. */
 static int account_for_losses(struct cli *cli, struct diff_list *list)
 {
     struct removals removals = {.directory = directory_of(cli)};

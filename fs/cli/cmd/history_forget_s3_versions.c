@@ -3,7 +3,7 @@
  */
 #include "cli/cmd/history_forget_s3_versions.h"
 
-#include "client/files/chunk_origins.h"
+#include "client/files/clone_source_files.h"
 #include "client/files/real_path.h"
 #include "client/walks/version_walk.h"
 #include "client/wait_messages.h"

@@ -8,7 +8,7 @@
 #include "client/files/directory_identity.h"
 #include "client/settings/quotas.h"
 #include "client/size.h"
-#include "options/mistyped.h"
+#include "options/mistyped_values.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * no quorum, no other is started. */
 #include "cli/locks/lock_listing_state.h"
 
-#include "wire/session_day.h"
+#include "wire/session_start_day.h"
 
 #include <stdio.h>
 

@@ -2,16 +2,16 @@
  * than the cluster's.
  *
  * Lifecycle rules count from these dates, so a slow clock would make data expire early. Nodes and
- * mounts record the setbacks of their own clocks (vfs/trusted_clock.h), which covers a cluster that
- * is slow as a whole. The reply to Hello has the cluster's time from protocol version 7 on, and a
- * cluster with an older node has no lifecycle rules. */
+ * mounts record the setbacks of their own clocks (vfs/trusted_expiry_clock.h), which covers a
+ * cluster that is slow as a whole. The reply to Hello has the cluster's time from protocol version
+ * 7 on, and a cluster with an older node has no lifecycle rules. */
 #include "client/connection/remote_priv.h"
 
 #include "base/clock.h"
 
 #define NS_PER_S INT64_C(1000000000)
 /* How often the cluster's time is read again. It is well within the range of a recorded clock
- * setback (vfs/trusted_clock.h), in case the nodes' clocks are corrected. */
+ * setback (vfs/trusted_expiry_clock.h), in case the nodes' clocks are corrected. */
 #define REFRESH_NS      (10 * NS_PER_S)
 #define PROMPT_REPLY_NS NS_PER_S
 #define TIME_MAX_US     UINT64_C(9000000000000000) /* the year 2255; sums cannot overflow */

@@ -3,7 +3,7 @@
 
 #include "client/connection/results.h"
 #include "fs/core/store/report_decode.h"
-#include "wire/session_day.h"
+#include "wire/session_start_day.h"
 
 #include <stdio.h>
 #include <stdlib.h>

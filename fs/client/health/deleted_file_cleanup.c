@@ -4,7 +4,7 @@
 #include "client/health/deleted_file_cleanup.h"
 
 #include "client/client.h"
-#include "client/losses/loss_pending.h"
+#include "client/losses/unrecorded_losses.h"
 #include "client/losses/loss_record.h"
 #include "client/files/blocking_store_io.h"
 #include "fs/core/chunks/reclaim.h"

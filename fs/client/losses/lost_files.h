@@ -12,7 +12,7 @@
 
 struct lost_files {
     struct store_client *client;
-    /* Ids of chunks, pages and records acknowledged as lost (rules/lost_parts.h). */
+    /* Ids of chunks, pages and records acknowledged as lost (rules/lost_data_id_list.h). */
     struct buf parts;
     /* Ids of the files reported as lost (rules/reported_lost_files.h); empty while any loss is
      * unacknowledged. */

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CLIENT_OVERLAY_MIRROR_STATE_NAMES_H
 #define TOYSTORE_FS_CLIENT_OVERLAY_MIRROR_STATE_NAMES_H
 
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 
 #define NOTES_DIRECTORY "mirror" /* hidden directory of the state files; see vfs_hidden() */
 

@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_CLIENT_OVERLAY_MIRROR_TARGETS_H
 
 #include "client/files/blocking_store_io.h"
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 
 /* The last completely received snapshot of a mirror's target directory. */
 struct received_cut {

@@ -3,7 +3,7 @@
 
 #include "client/connection/cluster_version.h"
 #include "fs/core/store/internal_record.h"
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 #include "vfs/vfs_install.h"
 
 #include <inttypes.h>

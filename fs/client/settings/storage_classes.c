@@ -1,7 +1,7 @@
 /* The list of storage classes; see storage_classes.h. */
 #include "client/settings/storage_classes.h"
 
-#include "client/settings/class_snapshots.h"
+#include "client/settings/directory_snapshots_on_off.h"
 #include "client/connection/cluster_version.h"
 #include "client/files/directory_identity.h"
 #include "client/settings/setting_update.h"

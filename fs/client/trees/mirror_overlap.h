@@ -1,5 +1,5 @@
 /* Decides whether a tree overlaps the directory of a mirror, which is known by the hash of its path
- * (vfs/mirror_name.h). Paths have no symbolic links. */
+ * (vfs/mirror_snapshot_name.h). Paths have no symbolic links. */
 #ifndef TOYSTORE_FS_CLIENT_TREES_MIRROR_OVERLAP_H
 #define TOYSTORE_FS_CLIENT_TREES_MIRROR_OVERLAP_H
 

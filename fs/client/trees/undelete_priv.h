@@ -106,13 +106,13 @@ struct vfs_node *revival_open_ancestors(struct revival *revival);
  * unless the undelete has failed, and frees revival->ancestors. */
 void revival_close_ancestors(struct revival *revival);
 
-/* ---- undelete_links.c ---- */
+/* ---- undelete_hard_links.c ---- */
 /* Adds to revival->links the hard-linked files that still have a name in the tree and are unchanged
  * since the snapshot, so that their missing names are linked, not copied. `parent` is the restored
  * path's parent. */
 void revival_find_survivors(struct revival *revival, struct vfs_node *parent);
 
-/* ---- undelete_lost.c ---- */
+/* ---- undelete_lost_data_fallback.c ---- */
 /* Tries to restore from earlier snapshots the regular files that could not be restored. */
 void revival_retry_lost_files(struct revival *revival);
 

@@ -122,8 +122,8 @@ struct change_feed {
 
     /* ---- handover state ---- */
 
-    /* wall time at which the feed was paused for a handover to a new process (handover_catch_up.h);
-     * 0: it is not paused */
+    /* wall time at which the feed was paused for a handover to a new process
+     * (changes_missed_during_handover.h); 0: it is not paused */
     int64_t paused_ns;
     /* key prefix -> listing of a watched directory, to pass to the mount's next process */
     struct map baselines;
@@ -196,7 +196,7 @@ void reported_remember(struct change_feed *feed, const struct event *event);
 void events_resume(struct change_feed *feed);
 void classify_free(struct change_feed *feed);
 
-/* ---- handover_catch_up.c ---- */
+/* ---- changes_missed_during_handover.c ---- */
 /* Queues the changes that a newly subscribed directory has had while the mount passed from the
  * previous process to this one. Returns false if the directory must still be listed for recent
  * changes. */

@@ -14,8 +14,8 @@
  * on another mount would win every time.
  *
  * A cleanup that fails leaves its names in the notes of the process (store/pending_cleanups.h). */
-#include "fs/core/chunks/deleted_record_copy.h"
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/deleted_open_file_record.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/record_chunk_refs.h"

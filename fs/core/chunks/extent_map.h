@@ -98,7 +98,7 @@ bool extent_map_extends(const struct extent_map *longer, const struct extent_map
 bool extent_map_in_memory(const struct extent_map *map);
 void extent_map_copy_bytes(const struct extent_map *map, uint64_t offset, uint8_t *to, size_t size);
 
-/* ---- chunks/extent_lists.c ---- */
+/* ---- chunks/extent_map_chunk_lists.c ---- */
 
 /* Lists one segment for each chunk that the recent extents (map->top) refer to, sorted by chunk
  * name. */

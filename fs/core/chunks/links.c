@@ -20,10 +20,10 @@
  * The entry or tombstone that replaces a name is made durable before the record drops the name.
  * Otherwise a power cut could bring back a reference that is not listed.
  *
- * If a file has many names, link buckets list some of them; chunks/link_buckets.c changes those
- * with the same functions. chunks/burial.c checks the names and drops the dead ones. */
+ * If a file has many names, link buckets list some of them; chunks/hard_link_overflow.c changes
+ * those with the same functions. chunks/burial.c checks the names and drops the dead ones. */
 #include "fs/core/chunks/links.h"
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/store/pending_cleanups.h"

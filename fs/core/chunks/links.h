@@ -80,9 +80,9 @@ void links_prepare_unlink(struct fs *fs, const struct seen *file, struct slice k
                           struct links_version *ret_read, links_done_fn *done, void *arg);
 /* Prepares a delete that requires an unchanged file: *seals* the file record against writes, by
  * putting it with FLAG_CLOSING. From then on, no write is published unless the file's entries have
- * been put again (content/publish_sealed_record.c). So a delete of an entry that was read before
- * this call succeeds only if the file is unchanged. -ECANCELED: the record no longer has the
- * version `file->record_op`. */
+ * been put again (content/publish_during_conditional_delete.c). So a delete of an entry that was
+ * read before this call succeeds only if the file is unchanged. -ECANCELED: the record no longer
+ * has the version `file->record_op`. */
 void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, void *arg);
 
 /* Cleans up a file record after the removal of the name `key`. An empty key means that some name

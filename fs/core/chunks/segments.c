@@ -7,7 +7,7 @@
 #include "base/bulk_buffer.h"
 #include "base/hash.h"
 #include "rules/key.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_SEGMENTS_H
 #define TOYSTORE_FS_CHUNKS_SEGMENTS_H
 
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/unlink_sync_batch.h"
 #include "fs/core/chunks/chunk_id_list.h"

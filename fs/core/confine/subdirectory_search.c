@@ -4,7 +4,7 @@
  * moves a file into such a directory, a walk up from the file ends there, so the directory can only
  * be found from above. A handle from outside causes the same search, which is therefore bounded. */
 #include "fs/core/confine/export_confinement_priv.h"
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 
 #include <stdlib.h>
 

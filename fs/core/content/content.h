@@ -187,7 +187,7 @@ void content_count_handles(struct content *content, int writers, int readers);
  * deletion. Call it whenever content->base has changed. */
 void content_announce(struct content *content);
 /* Returns true if a mount that deletes this open file may have saved a copy of its last version
- * (chunks/deleted_record_copy.h). */
+ * (chunks/deleted_open_file_record.h). */
 bool content_may_find_last_version(const struct content *content);
 void content_note_read(struct content *content);
 /* Returns true if the fields of the content are consistent with each other. */
@@ -424,7 +424,8 @@ void content_report_loss(struct content *content, int error);
  * and may therefore still read that version's chunks. */
 bool content_shows(struct fs *fs, const struct toystore_op *file, uint64_t before_ns);
 
-/* ---- content/new_files.c: the unpublished new files in the directory with a key prefix ---- */
+/* ---- content/unpublished_new_files.c: the unpublished new files in the directory with a key
+ * prefix ---- */
 /* Returns the wall time at which the directory's oldest unpublished file was created, or INT64_MAX
  * if there is none. */
 int64_t new_files_oldest_ns(const struct fs *fs, struct slice prefix);

@@ -235,7 +235,7 @@ publish_step_fn publish_chunks, publish_compact;
 publish_step_fn publish_anew;
 /* Returns true if the version that is being replaced uses the chunk. */
 bool publish_names(struct publication *publication, const struct segment *chunk);
-/* content/publish_pages.c */
+/* content/publish_extent_pages.c */
 publish_step_fn publish_pages, publish_garbage;
 /* Undoes the merge of extents into pages (the PAGES step) in the version to publish, if that step
  * has run. */
@@ -254,7 +254,7 @@ bool publish_notes_durability(const struct publication *publication);
 publish_step_fn publish_record, publish_rival;
 /* Returns true if the file record lists the name `key`. */
 bool publish_lists(const struct published *base, struct slice key);
-/* content/publish_sealed_record.c */
+/* content/publish_during_conditional_delete.c */
 publish_step_fn publish_renew;
 /* Returns true if a conditional delete has blocked writes to the file record (links_seal()). The
  * file's directory entries must then be put again before the record (RENEW), which makes that

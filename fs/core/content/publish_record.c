@@ -10,7 +10,7 @@
  * keeps it, and the other gets a new FILEID. A rename that is still running looks the same, but
  * its mount would lose the open file under a new FILEID. So a record counts as another file's only
  * if it can take effect there. */
-#include "fs/core/chunks/deleted_record_copy.h"
+#include "fs/core/chunks/deleted_open_file_record.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/file_id.h"
 #include "fs/core/content/publish.h"

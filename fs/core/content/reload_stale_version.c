@@ -1,7 +1,7 @@
 /* reload_stale_version: continues with the newest version of a file when a chunk or page of the
  * loaded one is gone. protocol/open-files.md#what-a-mount-may-assume says for how long a replaced
  * version keeps them. */
-#include "fs/core/chunks/deleted_record_copy.h"
+#include "fs/core/chunks/deleted_open_file_record.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/dentry_read.h"
 

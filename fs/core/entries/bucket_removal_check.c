@@ -4,7 +4,7 @@
 #include "fs/core/entries/bucket_removal_check.h"
 
 #include "base/arena.h"
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 #include "fs/core/store/s3_bucket_xattr.h"
 
 #include "rules/hidden_bucket_dirs.h"

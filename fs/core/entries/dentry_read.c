@@ -2,7 +2,7 @@
  * and both are returned as one result. A missing name that has the form of a sibling's name returns
  * that sibling (a conflicting version). */
 #include "fs/core/entries/dentry_read.h"
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/store/acl.h"

@@ -8,7 +8,7 @@
 #ifndef TOYSTORE_FS_ENTRIES_RENAME_INTENT_H
 #define TOYSTORE_FS_ENTRIES_RENAME_INTENT_H
 
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 
 #include "rules/rename_intent.h"
 
@@ -56,7 +56,7 @@ void rename_intent_wait(struct fs *fs, struct slice key, void (*done)(void *arg,
 void rename_intent_clean_up(struct fs *fs, struct slice key, void (*done)(void *arg, int error),
                             void *arg);
 
-/* ---- directory location records (entries/dir_location.c) ---- */
+/* ---- directory location records (entries/renamed_dir_location.c) ---- */
 /* Receives a directory's recorded key, and the version `said` of its location record; both are
  * borrowed. The key is empty if the directory was never renamed. */
 typedef void dir_location_done_fn(void *arg, int error, struct slice key,

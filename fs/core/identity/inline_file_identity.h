@@ -50,7 +50,8 @@ enum create_outcome { CREATE_FAILS, CREATE_FINDS_DIRECTORY, CREATE_REPLACED, CRE
  * name. */
 enum create_outcome create_outcome(const struct seen *seen);
 
-/* The local renames of one file, and the operations that wait for them (inodes/rename_pin.c). */
+/* The local renames of one file, and the operations that wait for them (inodes/wait_for_rename.c).
+ */
 struct rename_pin {
     unsigned count;
     struct waitq waiters;

@@ -5,8 +5,8 @@
  *   1. Find the directory by its entries' prefix. A renamed directory still exists. If rmdir has
  *      only sealed it (FLAG_CLOSING), remove the seal.
  *   2. If it is gone, choose a name: its last one, or a new one beside it if that is taken.
- *   3. Put the name in the location record (entries/dir_location.c). A mount that loses this race
- *      starts again, so that two mounts cannot recreate the directory under two names.
+ *   3. Put the name in the location record (entries/renamed_dir_location.c). A mount that loses
+ * this race starts again, so that two mounts cannot recreate the directory under two names.
  *   4. Put the directory, and read the location record again. If that has another name by now,
  *      delete the new entry.
  *   5. Check the directory's own parent in the same way.
@@ -14,12 +14,12 @@
  * If a step fails, or only a sloppy read shows the directory, the caller goes on. The mount that
  * has removed the directory may be dead, so the check is repeated at growing intervals until it has
  * an answer. By then the entry may have been deleted, so a repeat recreates no empty directory. */
-#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/rmdir_empty_check.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/store/xattr_list.h"
 
-#include "rules/key_suffix.h"
+#include "rules/conflict_key_suffix.h"
 
 #include <stdlib.h>
 

@@ -8,7 +8,7 @@
  * has set the mtime since the last change of a name, the update changes only the ctime.
  *
  * Directories are identified by the key prefix of their entries, which a rename does not change. */
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 #include "fs/core/inodes/application_compat.h"
 #include "fs/core/inodes/inode_handover.h"
 

@@ -1,7 +1,7 @@
 /* inode: the lifetime of inodes, their names, their cached versions, and the indexes that find them
  * by node id, key, prefix and FILEID. */
 #include "fs/core/inodes/inode.h"
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 
 #include <stdlib.h>
 
@@ -98,7 +98,8 @@ void inode_remove_name(struct inode *inode, struct slice key)
     inode->seen.links = 0;
 }
 
-/* Returns true for two inodes of one directory. Both may keep the same name (inodes/dir_dentry.c).
+/* Returns true for two inodes of one directory. Both may keep the same name
+ * (inodes/kernel_dir_dentries.c).
  */
 static bool same_directory(const struct inode *inode, const struct inode *other)
 {

@@ -129,7 +129,7 @@ struct inode {
     struct content *content;
     uint64_t creator; /* id of the handle that created the file, perhaps closed by now; 0: none */
     uint64_t told;    /* hash of the file version whose attributes the kernel has; 0: none */
-    /* the dentry under which the kernel caches this directory (inodes/dir_dentry.c) */
+    /* the dentry under which the kernel caches this directory (inodes/kernel_dir_dentries.c) */
     struct dir_dentry told_at;
     struct path_prefetch way;
     struct found_by found_by;
@@ -179,7 +179,7 @@ struct inodes {
     struct pool all, handles;
     struct map by_key;    /* inodes, by the keys of their names */
     struct map by_prefix; /* directory inodes, by the key prefix of their entries */
-    struct map by_place;  /* directory inodes, by kernel dentry (dir_dentry.c) */
+    struct map by_place;  /* directory inodes, by kernel dentry (kernel_dir_dentries.c) */
     struct map by_file;   /* inodes of files, by FILEID */
     struct map by_node;   /* inodes with a persistent node id (-o export), by that id */
     struct map touched;   /* pending updates of directory times, by prefix (dir_times.c) */
@@ -290,7 +290,7 @@ struct inode *inode_for_second(struct fs *fs, uint64_t parent, struct slice key,
 /* Returns a reference to the inode's content. If there is none, creates one, not yet loaded. */
 struct content *inode_content(struct inode *inode);
 
-/* ---- inodes/rename_pin.c ---- */
+/* ---- inodes/wait_for_rename.c ---- */
 /* Marks the file as being renamed by this mount, so that reads of its names wait, and stores a
  * reference in `*ret`, until rename_unpin(). Does nothing if `*ret` is already set, or if `inode`
  * is NULL or a directory. */
@@ -470,7 +470,7 @@ void path_prefetch_record(struct inode *directory, const struct inode *found);
  * Call it at each request for the inode. */
 void path_prefetch_start(struct inode *inode);
 
-/* ---- inodes/dir_dentry.c: directories, by kernel dentry (parent node and key) ---- */
+/* ---- inodes/kernel_dir_dentries.c: directories, by kernel dentry (parent node and key) ---- */
 /* Returns the directory that the kernel last got for this dentry; NULL if none. */
 struct inode *dir_dentry_get(struct fs *fs, uint64_t parent, struct slice key);
 /* Records the dentry (`parent`, `key`) under which the kernel caches the directory, at its first
@@ -556,7 +556,8 @@ void dir_times_flush(struct fs *fs); /* puts the pending times of all directorie
 size_t dir_times_flush_and_wait(struct fs *fs, void (*done)(void *arg, int error), void *arg);
 void dir_times_free(struct fs *fs);
 
-/* ---- inodes/parent.c: effects of an entry on its directory, and the reverse ---- */
+/* ---- inodes/parent_update_and_inherit.c: effects of an entry on its directory, and the reverse
+ * ---- */
 /* Records that the entry `key` changed at `at_ns`: schedules an update of its directory's times,
  * and remembers the name for an fsync of that directory. */
 void parent_changed(struct fs *fs, struct slice key, int64_t at_ns);

@@ -5,7 +5,7 @@
  * Enters from requests/fs.c and listing/readdir.c; leaves to store/submit.c and
  * entries/dentry_read.c. */
 #include "fs/core/listing/conflicts.h"
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 #include "fs/core/listing/control_directory.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"

@@ -1,19 +1,20 @@
 /* directory: renames a directory, or exchanges two names. This file checks the preconditions, runs
  * the rename (rename/intent_steps.c), and then updates the local inodes.
  *
- * A directory's entries keep their keys (entries/dir_prefix.h). A move to another parent takes the
- * cluster-wide rename lock, and checks that the directory is not an ancestor of its new name. */
+ * A directory's entries keep their keys (entries/dir_key_prefix.h). A move to another parent takes
+ * the cluster-wide rename lock, and checks that the directory is not an ancestor of its new name.
+ */
 #include "fs/core/rename/rename.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/bucket_removal_check.h"
 #include "fs/core/entries/bucket_rename_tracking.h"
-#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/rmdir_empty_check.h"
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/entries/trash.h"
 #include "fs/core/inodes/snapshot_exclusion.h"
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/promote_inline_file.h"
 #include "fs/core/requests/requests.h"

@@ -10,7 +10,7 @@
  * undone the earlier steps, so they are repeated. The second attempt goes on without a sync if too
  * few replicas are available for it. */
 #include "fs/core/rename/rename.h"
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/entries/dentry_read.h"

@@ -2,7 +2,7 @@
  * file the change goes into its log. For a directory, symlink or special file it is one put of the
  * entry, as it is for the attributes of a closed inline file whose data this mount does not have.
  */
-#include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/dir_key_prefix.h"
 #include "fs/core/identity/inline_file_identity.h"
 #include "fs/core/inodes/application_compat.h"
 #include "fs/core/inodes/inode.h"

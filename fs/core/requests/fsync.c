@@ -2,7 +2,7 @@
  * its ancestor directories, its file record and pages, and its unsynced chunks. For a directory it
  * covers the names that this mount has put in it, its own entry and its times. */
 #include "fs/core/requests/fsync.h"
-#include "fs/core/chunks/link_buckets.h"
+#include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/firm.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"

@@ -38,7 +38,7 @@ void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct 
 /* Records that the file has lost the name `key`. Open handles keep its content. */
 void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);
 
-/* ---- requests/export.c ---- */
+/* ---- requests/nfs_handles.c ---- */
 /* Updates the inode's NFS handle record, if it has one, after its name has changed. */
 void export_record_update(struct inode *inode);
 void export_record_delete(struct inode *inode); /* deletes the handle record of a removed file */
@@ -46,7 +46,7 @@ void export_record_delete(struct inode *inode); /* deletes the handle record of 
  * -ESTALE: the directory is gone, or no stored record gives its name. */
 void export_find_directory(struct fs *fs, struct slice prefix, fs_done_fn *done, void *arg);
 
-/* ---- requests/export_gc.c ---- */
+/* ---- requests/nfs_handle_gc.c ---- */
 void export_gc_start(struct fs *fs);
 /* Stops the scan for stale NFS handle records. Call it before fs_drain(); a request may still be in
  * flight. */

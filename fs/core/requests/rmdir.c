@@ -1,9 +1,9 @@
-/* rmdir: reads the directory, seals it (entries/rmdir_seal.c) and deletes it. It is listed again
- * later, in case another mount was creating an entry in it (inodes/rmdir_recheck.c). */
+/* rmdir: reads the directory, seals it (entries/rmdir_empty_check.c) and deletes it. It is listed
+ * again later, in case another mount was creating an entry in it (inodes/rmdir_recheck.c). */
 #include "fs/core/entries/bucket_removal_check.h"
 #include "fs/core/entries/bucket_rename_tracking.h"
-#include "fs/core/entries/dir_prefix.h"
-#include "fs/core/entries/rmdir_seal.h"
+#include "fs/core/entries/dir_key_prefix.h"
+#include "fs/core/entries/rmdir_empty_check.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/requests/remove_priv.h"
 #include "fs/core/store/s3_bucket_xattr.h"

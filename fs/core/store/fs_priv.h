@@ -172,7 +172,7 @@ struct fs {
     } store;
     struct chunks *chunks; /* state of chunk transfers and garbage deletion (chunks/segments.h) */
     /* until this time, no operation waits again for the cluster to support directory renames
-     * (entries/dir_prefix.c) */
+     * (entries/dir_key_prefix.c) */
     uint64_t moves_again_ns;
     /* names of committed renames that still hold intent records (struct committed_name) */
     struct list decided;
@@ -183,7 +183,7 @@ struct fs {
     /* when fallocate last queried the cluster's free space, and the bytes left of it
      * (requests/holes.c) */
     uint64_t room_ns, room_free;
-    /* the scan for stale NFS handle records (requests/export_gc.c); NULL without -o export */
+    /* the scan for stale NFS handle records (requests/nfs_handle_gc.c); NULL without -o export */
     struct export_gc *handles_left;
     /* cached quotas and their usage (quotas/quotas.h); NULL: quotas are ignored */
     struct quotas *quotas;

@@ -137,7 +137,7 @@ struct fs_config {
     void *arg; /* first argument of the callbacks in this struct */
 };
 
-/* The source of the owner and mode of a new entry; see inodes/parent.c. */
+/* The source of the owner and mode of a new entry; see inodes/parent_update_and_inherit.c. */
 enum fs_creator {
     FS_CREATOR_USER,  /* a user has specified the new entry's owner and mode, or set the umask */
     FS_CREATOR_ROOT,  /* owner and mode default to the caller's, unless that would widen access */

@@ -5,7 +5,7 @@
  * member, and they either append the member or assign to it. The state consists of nested *groups*.
  * A reader skips the end of a group that it does not know, and reads zeroes beyond the end of a
  * shorter one. So a new field goes at the end of its group, and zero must be a safe value for it.
- * Any other change needs a new HANDOVER_FORMAT (mount/handover/state.h). */
+ * Any other change needs a new HANDOVER_FORMAT (mount/handover/saved_mount_state.h). */
 #ifndef TOYSTORE_FS_CORE_STORE_HANDOVER_SERIALIZATION_H
 #define TOYSTORE_FS_CORE_STORE_HANDOVER_SERIALIZATION_H
 

@@ -32,8 +32,8 @@ int name_join(struct slice parent, struct slice name, struct slice *ret_key);
 struct slice key_parent_of(struct slice key);
 struct slice key_last_of(struct slice key);
 
-/* A bucket is an overflow list of a file's names (chunks/link_buckets.h). Its id is the file's id
- * with the bucket's number in the top byte of the sequence, which is 0 for every file. */
+/* A bucket is an overflow list of a file's names (chunks/hard_link_overflow.h). Its id is the
+ * file's id with the bucket's number in the top byte of the sequence, which is 0 for every file. */
 enum { BUCKET_SHIFT = 56 };
 
 static inline bool is_bucket(const struct toystore_op *file)
@@ -65,7 +65,7 @@ uint64_t ino_of_key(struct slice key); /* returns the st_ino of a control file, 
  * generation follow from the file id, so that they, and the kernel's file handles made of them, are
  * the same in each mount. The highest bit distinguishes such a node id from one of a pool, and the
  * next bit from those of mount/notify/replay_fuse_handlers.c; bits 24 to 31 belong to
- * mount/snapshot_fs.c. */
+ * mount/snapshot_request_routing.c. */
 uint64_t lasting_node(const struct toystore_op *file);
 /* Returns the generation number in the file's NFS handles. It is never 0, which is the root's. */
 uint32_t lasting_generation(const struct toystore_op *file);

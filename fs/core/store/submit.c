@@ -7,7 +7,7 @@
 
 #include "base/hash.h"
 #include "base/name_quoting.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* The contents of the sender's state file. Pure.
  *
  * The file says which of the directory's mirrors a run continues. What has been confirmed is in the
- * names of the snapshots (vfs/mirror_name.h), so a lost state file loses nothing. */
+ * names of the snapshots (vfs/mirror_snapshot_name.h), so a lost state file loses nothing. */
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_SENDER_STATE_H
 #define TOYSTORE_FS_MIRROR_FORMAT_SENDER_STATE_H
 

@@ -52,7 +52,7 @@
 
 #include "base/buf.h"
 #include "client/overlay/mirror_source_identity.h"
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 
 #define GREETING_OF_SENDER   "toystore mirror, stream version 1\n"
 #define GREETING_OF_RECEIVER "toystore receive, stream version 1\n"

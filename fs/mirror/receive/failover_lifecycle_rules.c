@@ -3,7 +3,7 @@
 
 #include "buckets/import.h"
 #include "mirror/bucket_io.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 
 struct clock_reading {
     struct reply reply;

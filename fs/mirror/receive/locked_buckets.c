@@ -4,7 +4,7 @@
 #include "buckets/import.h"
 #include "client/settings/change_log.h"
 #include "mirror/bucket_io.h"
-#include "mirror/receive/comparison.h"
+#include "mirror/receive/local_change_check.h"
 #include "mirror/receive/state_files.h"
 #include "mirror/receive/receiver_lock.h"
 #include "tree/fileid_merge_join.h"

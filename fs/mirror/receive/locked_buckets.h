@@ -1,9 +1,9 @@
 /* Buckets that a plan removes, although they have locked versions on the receiver.
  *
  * Such a *kept* bucket loses its files and its unlocked versions, and stays where it is. If its
- * name is needed or its parent goes, it moves to the top of the mirror (apply.c). The confirmed cut
- * then has a directory that the source lacks, so every later plan removes the bucket again, which
- * succeeds once its locks have ended.
+ * name is needed or its parent goes, it moves to the top of the mirror (apply_plan.c). The
+ * confirmed cut then has a directory that the source lacks, so every later plan removes the bucket
+ * again, which succeeds once its locks have ended.
  *
  * Invariant: a bucket is in NOTE_KEPT before it is moved or enters a cut, so that the comparison
  * never takes it for a local change. */

@@ -6,7 +6,7 @@
 #include "client/msgpack_readers.h"
 #include "mirror/receive/state_files.h"
 #include "mirror/receive/receiver_lock.h"
-#include "mirror/receive/staging.h"
+#include "mirror/receive/staging_directory.h"
 #include "client/scan/file_prefetch.h"
 #include "fs/core/store/keys.h"
 

@@ -41,7 +41,8 @@ void lost_find(struct scanned_tree *base, const struct suspects *suspects, struc
  * local changes. */
 void lost_remove_names(struct scanned_tree *base);
 /* Before a failover, records a data loss if the receiver's snapshot `base` may lack files. No run
- * can then delete the former source's copies until the loss is acknowledged (loss_guard.h). */
+ * can then delete the former source's copies until the loss is acknowledged
+ * (backup_mirror_loss_guard.h). */
 void lost_guard_former_source(const struct scanned_tree *base, const struct suspects *suspects);
 /* Prints that the receiver has lost this file, and the consequences. */
 void lost_report(const struct scanned_tree *base, uint32_t entry);

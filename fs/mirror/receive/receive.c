@@ -8,7 +8,7 @@
 #include "mirror/receive/state_files.h"
 #include "mirror/receive/public_buckets.h"
 #include "mirror/receive/receiver_lock.h"
-#include "mirror/receive/stage.h"
+#include "mirror/receive/stage_new_entries.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>

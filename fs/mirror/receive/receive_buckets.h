@@ -9,7 +9,7 @@
 
 #include "mirror/format/buckets.h"
 #include "mirror/peer_connection.h"
-#include "mirror/receive/comparison.h"
+#include "mirror/receive/local_change_check.h"
 
 /* The S3 buckets of the snapshot that is being received. */
 struct cut_buckets {

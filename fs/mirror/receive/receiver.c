@@ -4,10 +4,10 @@
 #include "client/settings/change_log.h"
 #include "client/msgpack_readers.h"
 #include "client/scan/file_prefetch.h"
-#include "mirror/receive/apply.h"
+#include "mirror/receive/apply_plan.h"
 #include "mirror/receive/state_files.h"
 #include "mirror/receive/rollback_plan.h"
-#include "mirror/receive/stage.h"
+#include "mirror/receive/stage_new_entries.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>

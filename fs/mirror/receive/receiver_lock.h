@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_RECEIVER_LOCK_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_RECEIVER_LOCK_H
 
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 
 enum receiver_lock_manner {
     RECEIVER_LOCK_YIELDS, /* exit if another receiver holds the lock and is active */

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_ROLLBACK_PLAN_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_ROLLBACK_PLAN_H
 
-#include "mirror/receive/comparison.h"
+#include "mirror/receive/local_change_check.h"
 
 /* Encodes a plan that rolls the live directory back to the last confirmed snapshot; `comparison`
  * compares the two. A regular file that the plan creates is copied from the snapshot's file

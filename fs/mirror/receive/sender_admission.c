@@ -3,8 +3,8 @@
 
 #include "client/access/parent_permissions.h"
 #include "mirror/receive/state_files.h"
-#include "mirror/receive/overwrite.h"
-#include "mirror/receive/staging.h"
+#include "mirror/receive/overwrite_guard.h"
+#include "mirror/receive/staging_directory.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 
 /* Accepts a mirror's sender, and loads the mirror's id and last confirmed snapshot into `receiver`.
  * Exits unless the target directory is empty, is this sender's mirror, or is its former source and
- * --demote was given. For overwriting another mirror, see overwrite.h. */
+ * --demote was given. For overwriting another mirror, see overwrite_guard.h. */
 void admit_sender(struct receiver *receiver, const struct hello *hello);
 
 #endif

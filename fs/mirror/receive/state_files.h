@@ -5,7 +5,7 @@
 
 #include "base/blob.h"
 #include "client/overlay/mirror_state_names.h"
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 #include "tree/scratch_file_buffer.h"
 
 /* Returns the contents of the mirror receiver's state file `kind`, or NULL if it is missing. */

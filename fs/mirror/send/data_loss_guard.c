@@ -2,7 +2,7 @@
  * path, because the receiver's tree has no FILEIDs. */
 #include "mirror/send/data_loss_guard.h"
 
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "fs/core/store/keys.h"
 #include "mirror/mirror_snapshots.h"
 #include "tree/tree_entry_matching.h"

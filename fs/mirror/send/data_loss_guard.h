@@ -5,7 +5,8 @@
 #include "mirror/tree_access.h"
 
 /* Releases the snapshot `new` and exits if sending it could delete the copies of lost files
- * (loss_guard.h). `theirs` is the receiver's tree, and `old` is the source's snapshot of that. */
+ * (backup_mirror_loss_guard.h). `theirs` is the receiver's tree, and `old` is the source's snapshot
+ * of that. */
 void send_guard_require(const struct tree *theirs, const struct tree *old,
                         const struct scanned_tree *new);
 

@@ -2,7 +2,7 @@
  * breadth first, one directory at a time. */
 #include "mirror/send/lost_file_retention.h"
 
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "client/losses/lost_files.h"
 #include "client/settings/snapshot_settings.h"
 #include "fs/core/store/keys.h"

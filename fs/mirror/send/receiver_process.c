@@ -1,7 +1,7 @@
 /* The command that reaches the receiver; see receiver_process.h. */
 #include "mirror/send/receiver_process.h"
 
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 
 #include <fcntl.h>
 #include <signal.h>

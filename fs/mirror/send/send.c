@@ -5,7 +5,7 @@
  * kill, the receiver reports which. A cut is one mirrored state of the source (mirror_snapshots.h).
  */
 #include "client/access/parent_permissions.h"
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "client/settings/mirror_sources.h"
 #include "mirror/mirror_snapshots.h"
 #include "mirror/overwrite_option.h"

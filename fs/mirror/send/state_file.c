@@ -3,7 +3,7 @@
 #include "mirror/send/state_file.h"
 
 #include "client/local_sync.h"
-#include "mirror/run.h"
+#include "mirror/run_context.h"
 
 #include <fcntl.h>
 #include <sys/file.h>

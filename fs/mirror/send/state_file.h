@@ -14,7 +14,7 @@ struct state_file {
 };
 
 /* Opens, locks and reads the state file of a mirror of `directory`. A missing or empty file gives a
- * new mirror. Stops the run (run.h) if the file is in use, or is something else. */
+ * new mirror. Stops the run (run_context.h) if the file is in use, or is something else. */
 void state_file_open(struct state_file *file, const char *name, const char *directory);
 /* Writes file->state durably. */
 void state_file_save(const struct state_file *file);

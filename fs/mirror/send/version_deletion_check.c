@@ -2,7 +2,7 @@
  * cannot be read, in either snapshot, proves no deletion. */
 #include "mirror/send/version_deletion_check.h"
 
-#include "client/losses/loss_guard.h"
+#include "client/losses/backup_mirror_loss_guard.h"
 #include "mirror/format/buckets.h"
 #include "fs/core/store/keys.h"
 

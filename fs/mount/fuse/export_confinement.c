@@ -6,7 +6,7 @@
 #include "mount/notify/notify.h"
 #include "mount/notify/remote_change_replay.h"
 #include "mount/mounted_snapshot.h"
-#include "mount/snapshot_fs.h"
+#include "mount/snapshot_request_routing.h"
 
 #include <stdlib.h>
 

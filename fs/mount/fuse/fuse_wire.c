@@ -1,5 +1,5 @@
-/* Reads and patches raw FUSE messages; see fuse_wire.h. Only this file and handover_wire.c use the
- * kernel's FUSE structures. */
+/* Reads and patches raw FUSE messages; see fuse_wire.h. Only this file and
+ * process_handover_messages.c use the kernel's FUSE structures. */
 #include "mount/fuse/fuse_wire.h"
 
 #include <fcntl.h>

@@ -1,10 +1,10 @@
 /* The handlers of FUSE requests. Each translates a kernel request into a call of the file layer
  * (requests/fs.h), whose answer mount/fuse/request.c sends as the reply. */
 #include "mount/calling_process.h"
-#include "mount/cluster_xattr.h"
+#include "mount/cluster_identity_xattr.h"
 #include "mount/fuse/device.h"
 #include "mount/fuse/request.h"
-#include "mount/snapshot_fs.h"
+#include "mount/snapshot_request_routing.h"
 #include "fs/core/requests/dir_usage.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/keys.h"

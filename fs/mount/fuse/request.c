@@ -4,7 +4,7 @@
 #include "mount/fuse/request.h"
 #include "mount/calling_process.h"
 #include "mount/mounted_snapshot.h"
-#include "mount/snapshot_fs.h"
+#include "mount/snapshot_request_routing.h"
 
 #include "base/buf.h"
 #include "fs/core/store/fs_priv.h"

@@ -8,9 +8,9 @@
 
 #include "fs/core/handover/handover.h"
 #include "mount/fuse/dentry_cache.h"
-#include "mount/fuse/handover_wire.h"
+#include "mount/fuse/process_handover_messages.h"
 #include "mount/notify/notify.h"
-#include "mount/snapshot_fs.h"
+#include "mount/snapshot_request_routing.h"
 #include "mount/watchdog.h"
 
 #include "base/state_table.h"

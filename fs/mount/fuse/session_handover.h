@@ -5,7 +5,7 @@
 #define TOYSTORE_FS_MOUNT_FUSE_SESSION_HANDOVER_H
 
 #include "mount/fuse/session.h"
-#include "mount/handover/state.h"
+#include "mount/handover/saved_mount_state.h"
 
 /* ---- the old worker, after session_config.asked ---- */
 

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_MOUNT_FUSE_SESSION_PRIV_H
 
 #include "mount/fuse/export_confinement.h"
-#include "mount/fuse/dentry_hooks.h"
+#include "mount/fuse/dentry_cache_callbacks.h"
 #include "mount/fuse/device.h"
 #include "mount/fuse/session_handover.h"
 #include "mount/mount_table.h"

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_CLUSTER_SECRET_CHECK_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_CLUSTER_SECRET_CHECK_H
 
-#include "mount/handover/state.h"
+#include "mount/handover/saved_mount_state.h"
 
 enum secret_verdict { SECRET_ACCEPTED, SECRET_REFUSED, SECRET_UNANSWERED };
 

@@ -26,8 +26,8 @@
 
 #include "mount/command_line.h"
 #include "mount/handover/control_socket.h"
-#include "mount/handover/state.h"
-#include "s3/orderly_stop.h"
+#include "mount/handover/saved_mount_state.h"
+#include "s3/graceful_shutdown.h"
 
 #include <signal.h>
 

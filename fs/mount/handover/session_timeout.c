@@ -2,7 +2,7 @@
  * status reports. */
 #include "mount/handover/session_timeout.h"
 
-#include "core/retire/retire_delay.h"
+#include "core/retire/session_retirement_delay.h"
 #include "fs/core/store/report_decode.h"
 #include "embed/node_thread.h"
 #include "rules/key.h"

@@ -11,7 +11,7 @@
 
 #include "base/hash.h"
 #include "rules/admin_change_log.h"
-#include "s3/lifecycle/reaper.h"
+#include "s3/lifecycle/expiry_pass.h"
 #include "fs/core/store/internal_record.h"
 #include "wire/messages.h"
 

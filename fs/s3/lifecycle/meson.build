@@ -7,8 +7,8 @@ s3_sources += files(
   'daily_run.c',
   'day_length.c',
   'handlers.c',
-  'reaper.c',
-  'reaper_objects.c',
-  'reaper_uploads.c',
-  'reaper_versions.c',
+  'expiry_pass.c',
+  'expire_objects.c',
+  'expire_uploads.c',
+  'expire_versions.c',
   )

@@ -14,7 +14,7 @@ s3_sources += s3_expiry_source + files(
   'stale_read_recovery.c',
   'tagging.c',
   'hard_link_permissions.c',
-  'transfer.c',
+  'upload_and_copy_data.c',
   'multipart_upload.c',
   'upload_complete.c',
   'upload_find.c',

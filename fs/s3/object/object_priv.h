@@ -121,7 +121,7 @@ bool s3_object_part(const struct vfs_result *found, const struct s3_object_info 
  * object that s3_object_inspect() has found. Otherwise ends the request. */
 void s3_require_own_links(struct s3_request *request, void (*next)(void *arg), void *arg);
 
-/* ---- transfer.c: from the request's body or its copy source into a file ----
+/* ---- upload_and_copy_data.c: from the request's body or its copy source into a file ----
  *
  * These functions end the request on an error, and call `done` only on success. */
 

@@ -5,7 +5,7 @@
 #include "s3/object/multipart_upload.h"
 
 #include "base/hash.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 #include "vfs/vfs_hidden_bucket_dirs.h"
 #include "vfs/vfs_uploads.h"
 

@@ -2,7 +2,7 @@
  * bucket that has had them. */
 #include "s3/versions/object_lock_parser.h"
 #include "s3/versions/versioned.h"
-#include "vfs/trusted_clock.h"
+#include "vfs/trusted_expiry_clock.h"
 #include "vfs/vfs_hidden_bucket_dirs.h"
 
 struct step {

@@ -2,7 +2,7 @@
  * (vfs/versions/versions.h) has the rules; these files translate requests and results.
  *
  * A key that ends with "/" is a directory, and has only the version null in every bucket. That can
- * be locked (directory_lock.c). */
+ * be locked (directory_object_lock.c). */
 #ifndef TOYSTORE_FS_S3_VERSIONS_VERSIONED_H
 #define TOYSTORE_FS_S3_VERSIONS_VERSIONED_H
 
@@ -108,7 +108,7 @@ struct s3_version_delete {
 };
 void s3_version_delete(struct s3_version_delete *removal);
 
-/* ---- directory_lock.c ---- */
+/* ---- directory_object_lock.c ---- */
 
 /* Returns true if `key` ends with "/" and the bucket has object lock, so that a hidden version may
  * hold a lock for that directory. */

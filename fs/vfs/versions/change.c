@@ -1,6 +1,6 @@
-/* versions_change(): carries out the steps that plan.c decides (protocol/object-versions.md#steps).
- * change.h lists the states. Each round reads the key, and writes the list only over the version
- * that it has read.
+/* versions_change(): carries out the steps that change_planning.c decides
+ * (protocol/object-versions.md#steps). change.h lists the states. Each round reads the key, and
+ * writes the list only over the version that it has read.
  *
  * A list has at most one intent. A writer that finds another's waits for it, and after
  * INTENT_WAIT_MS resolves it by the visible file. The other writer may still replace that file

@@ -120,7 +120,7 @@ void version_history_derive(const struct version_list *list, const struct visibl
 void version_history_of_list(const struct version_list *list, const struct visible_file *file,
                              struct version_history *ret);
 
-/* ---- plan.c ---- */
+/* ---- change_planning.c ---- */
 
 #define VERSIONS_MAX_TEXT "the key has the most versions that it can have; delete some of them"
 

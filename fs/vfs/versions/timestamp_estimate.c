@@ -15,8 +15,8 @@
 
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/store/xattr_list.h"
-#include "rules/put_flags.h"
-#include "vfs/trusted_clock.h"
+#include "rules/request_flags.h"
+#include "vfs/trusted_expiry_clock.h"
 
 struct estimate {
     struct vfs_call call; /* call whose walk finds the last existing directory of a missing path */

@@ -3,7 +3,7 @@
 #define TOYSTORE_CORE_ADMIN_LOG_PRIV_H
 
 #include "core/admin_log/admin_log.h"
-#include "core/outbox/outbox.h"
+#include "core/outbox/shared_record_outbox.h"
 
 /* A series of early snapshot expiries that have the same cause and share one log entry. */
 struct expiry_series {

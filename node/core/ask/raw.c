@@ -4,7 +4,7 @@
  *
  * Enters from: ask.c (a request that is `simple`) and client.c. Leaves to: ask.c. */
 #include "core/ask/raw.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 
 #include <stdio.h>
 

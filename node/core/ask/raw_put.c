@@ -5,7 +5,7 @@
 #include "core/ask/raw.h"
 #include "core/members/protocol_version.h"
 #include "rules/delegation.h"
-#include "rules/key_suffix.h"
+#include "rules/conflict_key_suffix.h"
 
 enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100, FAILURE_PAUSE_MS = 1000 };
 

@@ -68,7 +68,7 @@ void views_show(const struct snapshot_views *views, struct arena *arena, struct 
 /* Appends the names of the snapshots in `set` to a list of BYTES. Returns their number. */
 uint32_t views_name(const struct snapshot_views *views, view_set set, struct buf *out);
 
-/* ---- scan_stream.c: the keys of all storage nodes, merged in order ---- */
+/* ---- merged_key_scan.c: the keys of all storage nodes, merged in order ---- */
 
 struct scan_source {
     node_id node;
@@ -142,7 +142,7 @@ void fetch_drop(struct check *check, struct slice key);
 void fetches_free(struct fetches *fetches);
 void fetch_pool_init(struct pool *pool, size_t checks_max);
 
-/* ---- directories.c: the tree of directories in all views ---- */
+/* ---- directory_reachability.c: the tree of directories in all views ---- */
 
 struct directories {
     struct directory_table table; /* directory graph, as of the last pass that was resolved */
@@ -183,7 +183,7 @@ void versions_note_entry(struct directories *directories, const struct version *
  * that lack data files or version lists. `bucket` may be any directory. */
 void versions_compare(struct check *check, const struct directory_node *bucket);
 
-/* ---- references.c ---- */
+/* ---- entry_file_references.c ---- */
 
 /* A directory entry that refers to the record or to a chunk of the file `file`. */
 struct reference {
@@ -332,7 +332,7 @@ void check_files_begin(struct check *check);
 bool check_files_continue(struct core *core, struct check *check);
 void checked_file_free(struct check *check);
 
-/* ---- links.c ---- */
+/* ---- hard_link_check.c ---- */
 
 /* Returns true if the version was put within `age_us` of now, by the cluster's clock. */
 bool version_is_recent(const struct core *core, const struct version *version, uint64_t age_us);
@@ -482,7 +482,7 @@ void check_start_job(struct core *core, struct check *check, void (*work)(struct
 bool check_sorters_ready(struct core *core, struct check *check);
 void check_delete_file(struct core *core, struct check *check);
 
-/* ---- checkpoint.c, checkpoint_slots.c ---- */
+/* ---- checkpoint.c, checkpoint_files.c ---- */
 
 /* Each kind of check has one slot: a scratch file that survives restarts, and holds its
  * checkpoint. */

@@ -1,7 +1,7 @@
 /* directory_entry_scan: the first half of a check's pass, which reads every directory entry. An
  * inline file is checked at once, and takes no memory. A directory becomes an edge of the graph
- * (directories.c). A name that needs a file record or a copy becomes a reference, for the second
- * half (file_record_scan.c).
+ * (directory_reachability.c). A name that needs a file record or a copy becomes a reference, for
+ * the second half (file_record_scan.c).
  *
  * It also reads the garbage lists, whose pages and chunks are not leaked
  * (protocol/open-files.md#garbage). An item leaves its list only after they are deleted, so the

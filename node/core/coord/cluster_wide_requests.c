@@ -5,7 +5,7 @@
  * report, so the totals do not shrink when a node dies.
  *
  * ENDED checks whether a session has ended, so that its operations are no longer accepted. One
- * positive reply is enough (retire_on_request.c).
+ * positive reply is enough (session_retirement_request.c).
  *
  * FOLLOW subscribes to changes in a set of directories (lease/subscriptions.c). */
 #include "core/coord/coord_priv.h"

@@ -5,7 +5,7 @@
 
 #include "base/name_quoting.h"
 #include "base/utc_format.h"
-#include "rules/key_suffix.h"
+#include "rules/conflict_key_suffix.h"
 #include "rules/health_warning_text.h"
 
 #include <stdio.h>

@@ -296,7 +296,7 @@ bool trees_reap(struct core *core);
 /* Frees a delegated tree without waiting for its changes to be published. */
 void delegated_tree_free(struct delegations *all, struct tree *tree);
 
-/* ---- tree_boundary.c ---- */
+/* ---- cross_delegation_links.c ---- */
 
 /* Ends each delegation whose keys `put` would store where other mounts can find them, as a rename
  * or link across the tree's edge does. Returns true while one of those delegations remains. */

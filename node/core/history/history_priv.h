@@ -4,7 +4,7 @@
 
 #include "core/ask/ask.h"
 #include "core/coord/coord_priv.h"
-#include "core/history/audit.h"
+#include "core/history/snapshot_audit.h"
 #include "core/history/history.h"
 #include "core/history/snapshot_delay_cause.h"
 #include "core/history/journal_verify.h"
@@ -105,7 +105,7 @@ void settings_update(struct core *core, settings_edit_fn *edit, history_done_fn 
                      uint64_t handle);
 void settings_updates_free(struct settings_updates *updates);
 
-/* ---- seal.c: the steps that go to all storage nodes ---- */
+/* ---- snapshot_sealing_rpc.c: the steps that go to all storage nodes ---- */
 
 struct seal_outcome {
     size_t asked, done; /* numbers of nodes that were asked, and that answered OK */

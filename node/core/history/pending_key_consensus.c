@@ -1,11 +1,11 @@
-/* pending_key_consensus: runs the Paxos rounds that the keys of replica/unsettled_keys.h wait for
- * (protocol/snapshot-sealing.md#audit).
+/* pending_key_consensus: runs the Paxos rounds that the keys of replica/keys_awaiting_consensus.h
+ * wait for (protocol/snapshot-sealing.md#audit).
  *
  * The first reachable replica of a key settles it at once. The others usually lose their note by
  * that round, so they wait, unless a snapshot is being taken. */
 #include "core/coord/quorum_call.h"
-#include "core/history/audit_priv.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/history/snapshot_audit_priv.h"
+#include "core/replica/keys_awaiting_consensus.h"
 #include "core/view/view.h"
 
 enum {

@@ -7,7 +7,7 @@
 
 #include "core/ask/ask.h"
 #include "core/losses/losses.h"
-#include "core/outbox/outbox.h"
+#include "core/outbox/shared_record_outbox.h"
 #include "rules/delegation.h"
 
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /* acknowledged_losses: this node's copy of the list of lost chunks and records that an
- * administrator has acknowledged (rules/lost_parts.h), and its changes to that list
+ * administrator has acknowledged (rules/lost_data_id_list.h), and its changes to that list
  * (protocol/losses.md#acknowledged-losses). Such a part no longer counts as missing. */
 #ifndef TOYSTORE_CORE_LOSSES_ACKNOWLEDGED_LOSSES_H
 #define TOYSTORE_CORE_LOSSES_ACKNOWLEDGED_LOSSES_H
 
 #include "core/state/state.h"
-#include "rules/lost_parts.h"
+#include "rules/lost_data_id_list.h"
 
 struct acknowledged *acknowledged_new(void);
 void acknowledged_free(struct acknowledged *acknowledged);

@@ -8,7 +8,7 @@
 #include "core/losses/acknowledged_losses.h"
 #include "core/losses/torn_file_list.h"
 #include "core/members/members.h"
-#include "core/outbox/outbox.h"
+#include "core/outbox/shared_record_outbox.h"
 #include "core/view/view.h"
 #include "wire/reports.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/name_quoting.h"
 #include "rules/hidden_bucket_dirs.h"
-#include "rules/key_suffix.h"
+#include "rules/conflict_key_suffix.h"
 #include "wire/messages.h"
 
 #define STATE(name) DIRECTORY_##name

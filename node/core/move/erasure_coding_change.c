@@ -9,7 +9,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/move/move_priv.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 
 #include <stdio.h>
 #include <stdlib.h>

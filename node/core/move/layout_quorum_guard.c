@@ -8,7 +8,7 @@
  * again. */
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 #include "rules/key.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 
 static void name_layout(char name[64], uint32_t number)
 {

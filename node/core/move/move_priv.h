@@ -213,7 +213,7 @@ uint32_t move_stripe_next(const struct core *core, const struct layout_member *m
 struct copies move_copies_next(const struct core *core, const struct draft *draft);
 void move_copies_look(struct core *core); /* asks how many are wanted, when that is due */
 void move_copies_put(struct core *core, uint32_t copies, ask_done_fn *done, uint64_t handle);
-/* move_witness.c */
+/* witness_placement_rules.c */
 /* Returns why no witness can join the ring now, or NULL. */
 const char *move_witnesses_refused(const struct core *core);
 /* Returns false, with the reason, if `copies` would put the witness of a single data node on

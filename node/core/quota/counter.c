@@ -59,8 +59,8 @@ static void counter_delete(struct core *core, struct counter *counter)
     pool_delete(&core->counters->all, counter->handle);
 }
 
-/* Each quota gets a request once a minute (quota_round.c), so an idle counter has been replaced by
- * that of another node, or its quota was removed. */
+/* Each quota gets a request once a minute (periodic_quota_pass.c), so an idle counter has been
+ * replaced by that of another node, or its quota was removed. */
 static void counters_on_tick(struct core *core, struct timer *timer)
 {
     struct counters *counters = core->counters;

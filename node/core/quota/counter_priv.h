@@ -52,7 +52,7 @@ struct counter {
     } record;
 };
 
-/* One pass over all quotas (quota_round.c). */
+/* One pass over all quotas (periodic_quota_pass.c). */
 struct quota_round {
     struct timer timer;
     bool has_succeeded; /* true if a round has succeeded since this node started */
@@ -98,7 +98,7 @@ void counter_delete_record(struct core *core, struct slice key, const struct rpc
 void counter_count_if_due(struct core *core, struct counter *counter);
 void counter_cancel_count(struct core *core, struct counter *counter);
 
-/* ---- quota_round.c ---- */
+/* ---- periodic_quota_pass.c ---- */
 void quota_round_free(struct quota_round *round);
 
 #endif

@@ -1,14 +1,14 @@
 /* chunk_refetch: walks the body store's list of missing bodies, and fetches several at a time
  * (chunk_refetch_transfer.c). A body that no node supplies stays listed, and the next pass tries
- * again. A pass ends by asking orphans.c which of the bodies that it could not fetch are needed at
- * all. */
+ * again. A pass ends by asking unneeded_missing_chunks.c which of the bodies that it could not
+ * fetch are needed at all. */
 #include "core/repair/chunk_refetch.h"
 
 #include "core/losses/acknowledged_losses.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
 #include "core/repair/chunk_refetch_priv.h"
-#include "core/repair/orphans.h"
+#include "core/repair/unneeded_missing_chunks.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/chunk_body_store.h"
 #include "core/view/view.h"

@@ -65,7 +65,7 @@ struct slice filler_waiting_key(const struct core *core);
  * FILLER_UNREADABLE_MAX are listed; the keys are returned as by filler_lost_key(). */
 size_t filler_unreadable_count(const struct core *core);
 struct slice filler_unreadable_key(const struct core *core, size_t index);
-/* Returns the id (rules/lost_parts.h) of the unreadable chunk with this index. */
+/* Returns the id (rules/lost_data_id_list.h) of the unreadable chunk with this index. */
 uint64_t filler_unreadable_id(const struct core *core, size_t index);
 /* Returns the ids of the missing chunks whose loss is acknowledged (filler_status.acknowledged),
  * not sorted. */

@@ -16,7 +16,7 @@ struct fill {
     struct shard_set *shards;
     node_id *sources;
     size_t source_count, next_source;
-    uint64_t id; /* the chunk's id in lists of lost parts (rules/lost_parts.h) */
+    uint64_t id; /* the chunk's id in lists of lost parts (rules/lost_data_id_list.h) */
     enum { FILL_QUEUED, FILL_RUNNING } state;
     enum pace_priority priority; /* pacing priority; PACE_FOREGROUND after filler_hurry() */
     bool unanswered;             /* true if a node that may have the chunk gave no usable answer */

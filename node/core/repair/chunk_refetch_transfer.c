@@ -7,7 +7,7 @@
 #include "core/losses/acknowledged_losses.h"
 #include "core/members/members.h"
 #include "core/repair/chunk_refetch_priv.h"
-#include "core/repair/spare_copies.h"
+#include "core/repair/chunk_redundancy_query.h"
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"

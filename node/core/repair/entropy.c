@@ -1,9 +1,9 @@
 /* entropy: which partitions are compared with whom, and when. Each tick (the hand-off interval)
  * looks at the roots of the trees in memory: a partition whose root has come to rest and is not
- * known to be equal everywhere is probed (entropy_roots.c), and is due with each replica that has
- * another root. So is everything that is shared with a member that has come back. A cluster at rest
- * probes each partition every 300 ticks.
- * Enters from timers, gossip and the view; leaves to sync, and to entropy_key.c by its differences.
+ * known to be equal everywhere is probed (merkle_root_comparison.c), and is due with each replica
+ * that has another root. So is everything that is shared with a member that has come back. A
+ * cluster at rest probes each partition every 300 ticks. Enters from timers, gossip and the view;
+ * leaves to sync, and to entropy_key.c by its differences.
  */
 #include "core/repair/entropy_priv.h"
 #include "core/replica/hint.h"

@@ -18,7 +18,7 @@ bool entropy_behind(struct core *core, uint32_t partition);
 /* Has the other owner had all that this one has now? */
 bool entropy_equal(struct core *core, uint32_t partition, node_id peer);
 
-/* Serves Roots (entropy_roots.c). */
+/* Serves Roots (merkle_root_comparison.c). */
 void entropy_handle_roots(struct core *core, const struct rpc_request *request);
 
 /* Restore the scrub's position from these rows of TOYSTORE_META. Call them in this order. */

@@ -3,7 +3,7 @@
 #define TOYSTORE_CORE_ENTROPY_PRIV_H
 
 #include "core/repair/entropy.h"
-#include "core/repair/scrub_keys.h"
+#include "core/repair/scrub_key_progress.h"
 #include "core/replica/sync.h"
 #include "core/state/state.h"
 #include "rules/electorate.h"
@@ -117,7 +117,8 @@ void entropy_ask_all(struct core *core);
 void entropy_note_equal(struct core *core, uint32_t partition, uint32_t peer,
                         const struct hash128 *root);
 
-/* entropy_roots.c: asks peers whether their Merkle roots are equal, for many partitions at once. */
+/* merkle_root_comparison.c: asks peers whether their Merkle roots are equal, for many partitions at
+ * once. */
 void entropy_probes_init(struct entropy *entropy);
 void entropy_probes_free(struct entropy *entropy);
 /* Adds the partition to this tick's Roots for each of `peers`. Those that do not confirm the root,

@@ -12,7 +12,7 @@
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/state/chunk_body_store.h"
-#include "core/sweep/sweep_repair.h"
+#include "core/sweep/orphan_sweep_for_repair.h"
 #include "core/view/view.h"
 #include "rules/key.h"
 #include "wire/reports.h"

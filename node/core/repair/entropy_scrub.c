@@ -9,8 +9,8 @@
  *
  * A pass that `toystore repair` has asked for takes every turn that it can get, also after a
  * restart. It scans the records in key order, in which they lie on the disk. That scan may miss two
- * kinds of records: those that it has skipped (scrub_keys.h), and those that are marked as corrupt,
- * which may have vanished or be intact again. If there are any, the tokens name them. */
+ * kinds of records: those that it has skipped (scrub_key_progress.h), and those that are marked as
+ * corrupt, which may have vanished or be intact again. If there are any, the tokens name them. */
 #include "core/repair/entropy_priv.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"

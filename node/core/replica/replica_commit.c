@@ -7,7 +7,7 @@
 #include "core/replica/full_disk_deletes.h"
 #include "core/replica/retained_data_priv.h"
 #include "core/replica/tree.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/admin_change_log.h"

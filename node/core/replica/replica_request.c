@@ -10,7 +10,7 @@
 #include "core/replica/retained_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"

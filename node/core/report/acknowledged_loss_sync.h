@@ -7,7 +7,8 @@
 
 #include "core/state/state.h"
 
-/* The lost parts that this node tracks, as sorted ids (rules/lost_parts.h). Starts zeroed. */
+/* The lost parts that this node tracks, as sorted ids (rules/lost_data_id_list.h). Starts zeroed.
+ */
 struct lost_upkeep {
     struct buf reported; /* ids of reported losses that are not on the acknowledged list */
     struct buf present;  /* ids on the acknowledged list that this node has itself found lost */

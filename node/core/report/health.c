@@ -16,7 +16,7 @@
 #include "core/swim/swim_priv.h"
 #include "core/view/history_divergence.h"
 #include "core/view/view.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -24,7 +24,7 @@
 #include "core/report/acknowledged_loss_sync.h"
 #include "core/report/key_to_path.h"
 #include "core/report/report.h"
-#include "core/report/torn_search.h"
+#include "core/report/power_cut_torn_search.h"
 #include "core/view/view.h"
 #include "rules/admin_change_log.h"
 #include "rules/delegation.h"
@@ -379,7 +379,7 @@ static void load_marks(struct core *core)
 /* The findings that need no examination. */
 struct known_findings {
     struct map current; /* ids in lost_data.reported that are still lost */
-    /* Ids (rules/lost_parts.h) of reported, and of acknowledged, losses. */
+    /* Ids (rules/lost_data_id_list.h) of reported, and of acknowledged, losses. */
     struct buf reported, acknowledged;
 };
 

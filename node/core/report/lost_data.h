@@ -13,7 +13,7 @@
 
 struct lost_data *lost_data_new(void);
 void lost_data_free(struct lost_data *lost);
-/* Returns the state of the search for torn files (torn_search.c). */
+/* Returns the state of the search for torn files (power_cut_torn_search.c). */
 struct torn_search *lost_data_torn_search(const struct core *core);
 /* Restores, from the value of META_LOST_DATA, which lost chunks and records have been reported. */
 void lost_data_restore(struct core *core, struct slice value);

@@ -4,7 +4,7 @@
 #include "core/members/members.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
-#include "rules/stripe.h"
+#include "rules/erasure_coding_layout.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* retire: sessions whose process has ended, or is taken for dead, and in whose name nothing new is
  * begun any more (protocol/sessions.md#retiring-a-session). A session is retired by a put of
  * .toystore/sessions/ID; every storing member notes it, until a retired range of days stands for it
- * (wire/session_day.h). */
+ * (wire/session_start_day.h). */
 #ifndef TOYSTORE_CORE_RETIRE_H
 #define TOYSTORE_CORE_RETIRE_H
 
@@ -45,7 +45,7 @@ bool retire_learned(const struct core *core, node_id from);
 /* F owners of every partition in every live layout have noted it, as far as this node has heard. */
 bool retire_in_force(const struct core *core, const struct session *session);
 
-/* ---- somebody waits for the end of a process (retire_on_request.c) ---- */
+/* ---- somebody waits for the end of a process (session_retirement_request.c) ---- */
 
 /* ENDED. */
 void retire_handle_ended(struct core *core, const struct rpc_request *request);

@@ -6,7 +6,7 @@
 #include "core/state/state.h"
 #include "rules/check_resume_limit.h"
 #include "rules/key.h"
-#include "wire/session_day.h"
+#include "wire/session_start_day.h"
 
 enum {
     RETIRE_STEP_MS = 100,         /* how often what is due is looked at, besides events */
@@ -83,7 +83,7 @@ struct retiring {
     bool asked; /* the put is under way */
 };
 
-/* A chunk or page of a retired session; sweep_pass.c. */
+/* A chunk or page of a retired session; orphan_sweep_pass.c. */
 struct sweep_piece {
     struct op_id file, op;
     bool page;
@@ -130,9 +130,9 @@ struct repair_progress {
     struct file_list kept_files;
 };
 
-/* sweep/sweep_repair.c */
+/* sweep/orphan_sweep_for_repair.c */
 struct sweep_repair {
-    /* Stored, as is `undecided`; sweep_saved_state.c. */
+    /* Stored, as is `undecided`; orphan_sweep_saved_state.c. */
     struct repair_progress progress;
     struct open_round round;
     bool is_unfinished; /* with REPAIR_NONE: an earlier process was sweeping */
@@ -158,7 +158,7 @@ enum sweep_kind {
 };
 
 struct sweep {
-    /* Stored; sweep_saved_state.c. */
+    /* Stored; orphan_sweep_saved_state.c. */
     uint32_t layout;             /* in which the marks hold */
     uint64_t deferred_wall_us;   /* since when a session has had MARK_DEFERRED; 0: none has */
     struct blob *position;       /* an unfinished pass has judged the keys before it; or NULL */
@@ -174,7 +174,7 @@ struct sweep {
     uint64_t retry_us;     /* no pass is repeated before */
     unsigned retries;      /* passes in a row that left something */
 
-    /* The running pass; sweep_pass.c. */
+    /* The running pass; orphan_sweep_pass.c. */
     enum { PASS_NONE, PASS_SCANNING, PASS_JUDGING } state;
     bool repairs, revisits;   /* by its enum sweep_kind */
     bool has_continued;       /* a repair's pass, whose sessions have changed since its start */
@@ -194,7 +194,7 @@ struct sweep {
     uint64_t saved_us, blocked_us; /* when it stored its position; since when it lacks a node */
     uint64_t kept[KEPT_REASONS];
 
-    /* The files that are being judged, by slot; sweep_file.c and retire_judge.c. */
+    /* The files that are being judged, by slot; orphan_sweep_file.c and retire_judge.c. */
     struct file_sweep *files[SWEEP_FILES_MAX];
     struct sweep_file *judges[SWEEP_FILES_MAX];
     size_t file_count;
@@ -248,7 +248,7 @@ struct retire {
     size_t judged;          /* list and layout when that was looked at last, */
     uint32_t judged_newest; /* unless somebody acknowledged more since: */
     bool told_more;
-    struct retire_asked asked[RETIRE_ASKED_MAX]; /* retire_on_request.c */
+    struct retire_asked asked[RETIRE_ASKED_MAX]; /* session_retirement_request.c */
     /* retire_propose.c */
     struct list due; /* of struct retiring */
     size_t due_count;

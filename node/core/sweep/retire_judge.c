@@ -7,7 +7,7 @@
  * copy may be on its way from one to the other. Then that version is the only one there is, and
  * whoever replaces it names of such chunks what it names. It is made durable, lest a power loss
  * bring back the one before, and looked at once more, should that have come in between. Enters from
- * sweep_file.c; leaves to GET at the members, FETCH of pages, SYNC. */
+ * orphan_sweep_file.c; leaves to GET at the members, FETCH of pages, SYNC. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,22 +1,22 @@
-/* retire_sweep: decides when a pass (sweep_pass.c) deletes orphaned chunks and extent pages: those
- * of a retired session that no version of their file refers to.
+/* retire_sweep: decides when a pass (orphan_sweep_pass.c) deletes orphaned chunks and extent pages:
+ * those of a retired session that no version of their file refers to.
  *
  * A session is due some time after every member has noted its retirement, so that a client that was
  * only asleep can store its data again. Its mark (enum retire_mark) then says what it needs. One
  * that has ended cleanly starts no pass, and is swept with the next one, or after a month.
  *
- * No pass runs while two layouts are live, because retire_judge.c needs fixed replicas. A new layout
- * has other first replicas, so swept sessions are swept again. */
+ * No pass runs while two layouts are live, because retire_judge.c needs fixed replicas. A new
+ * layout has other first replicas, so swept sessions are swept again. */
 #include <stdlib.h>
 
 #include "core/members/protocol_version.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/sweep/session_grace_period.h"
-#include "core/sweep/sweep_file.h"
-#include "core/sweep/sweep_saved_state.h"
-#include "core/sweep/sweep_pass.h"
-#include "core/sweep/sweep_repair.h"
+#include "core/sweep/orphan_sweep_file.h"
+#include "core/sweep/orphan_sweep_saved_state.h"
+#include "core/sweep/orphan_sweep_pass.h"
+#include "core/sweep/orphan_sweep_for_repair.h"
 #include "core/view/view.h"
 
 void retire_sweep_free(struct retire *retire)

@@ -6,7 +6,7 @@
 
 #include "base/map.h"
 #include "io/disks/body_store_backend.h"
-#include "io/disks/index_page.h"
+#include "io/disks/body_index_row_io.h"
 #include "io/store/stores.h"
 
 enum { PREFIX_SIZE = 16, ROW_BODY = 'b', ROW_MISSING = 'm' };

@@ -3,7 +3,7 @@ disks_sources = files(
   'disk_check.c',
   'disk_probe.c',
   'disk_table.c',
-  'index_page.c',
+  'body_index_row_io.c',
   'index_rebuild.c',
   'disk_pack_rows.c',
   'pack_file.c',

@@ -19,7 +19,7 @@
 
 #include "base/map.h"
 #include "io/disks/body_store_backend.h"
-#include "io/disks/index_page.h"
+#include "io/disks/body_index_row_io.h"
 #include "io/disks/pack_file.h"
 #include "io/disks/write_health.h"
 

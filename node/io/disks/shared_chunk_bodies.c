@@ -8,7 +8,7 @@
  * A row that cannot be read counts as present, so that a body is leaked rather than lost. */
 #include "io/disks/shared_chunk_bodies.h"
 
-#include "io/disks/index_page.h"
+#include "io/disks/body_index_row_io.h"
 #include "wire/record.h"
 
 enum { PREFIX_SIZE = 16, ROW_ALIAS = 'a', ROW_HOLDER = 'h', ROW_ORIGIN = 'o' };

@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 
 #include "base/buf.h"
-#include "io/store/delta_bases.h"
+#include "io/store/delta_write_eligibility.h"
 #include "io/store/async_row_fetch.h"
 #include "io/store/garbage_estimate.h"
 #include "io/store/record_cache.h"

@@ -9,7 +9,7 @@
  * far it has come, so that its caller can report progress and go on from there. */
 #include "io/store/store_rocksdb.h"
 
-#include "io/store/scan_bound.h"
+#include "io/store/tombstone_scan_limit.h"
 
 #include <stdlib.h>
 

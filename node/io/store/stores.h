@@ -30,7 +30,7 @@ struct store_page {
     struct slice from, to;
     size_t rows, bytes;
     bool keys_only;
-    bool may_stop; /* after many deletion markers (scan_bound.h) */
+    bool may_stop; /* after many deletion markers (tombstone_scan_limit.h) */
 };
 /* Like ops->scan or ops->scan_keys. The bounds tell a thread how much to read (async_row_fetch.h).
  */
@@ -60,7 +60,7 @@ uint64_t rocksdb_table_bytes(struct toystore_store *store);
  * Programs that speak only protocol version 4 cannot read such a record. */
 enum rocksdb_deltas {
     DELTAS_NEVER,
-    DELTAS_ON_DURABLE, /* as io/store/delta_bases.h allows */
+    DELTAS_ON_DURABLE, /* as io/store/delta_write_eligibility.h allows */
     DELTAS_ALWAYS      /* for a nearly full disk, where a whole record may not fit */
 };
 void rocksdb_use_deltas(struct toystore_store *store, enum rocksdb_deltas when);

@@ -6,7 +6,7 @@
 #include "client/overlay/mirror_source_identity.h"
 #include "fuzz_space.h"
 #include "mirror/format/sender_state.h"
-#include "vfs/mirror_name.h"
+#include "vfs/mirror_snapshot_name.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* A journal of cleanup notes: each note that decodes survives encoding. */
 #include "fuzz.h"
 
-#include "vfs/cleanup_note.h"
+#include "vfs/deletion_journal_entry.h"
 
 void fuzz_one(struct slice bytes)
 {

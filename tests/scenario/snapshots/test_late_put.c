@@ -5,7 +5,7 @@
 #include "take.h"
 
 #include "core/replica/snapshot_audit_progress.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 
 static unsigned owners[CLUSTER_MAX];
 #define A owners[0]

@@ -4,7 +4,7 @@
 #include "story.h"
 #include "take.h"
 
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 
 static unsigned owners[CLUSTER_MAX], fallback;
 #define A owners[0]

@@ -6,7 +6,7 @@
 #include "../snapshots/take.h"
 #include "core/move/tolerance_survey.h"
 #include "core/view/view.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 
 static enum toystore_status sync_chunk(unsigned node, const char *key)
 {

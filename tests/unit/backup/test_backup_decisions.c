@@ -2,7 +2,7 @@
 #include "small_space.h"
 
 #include "backup/write/bucket_index_entries.h"
-#include "backup/write/changes.h"
+#include "backup/write/change_detection.h"
 #include "backup/write/index.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@ foreach name, sources : {
   'barrier': files('../../../fs/client/access/search_restrictions.c'),
   'lost_parts': [],
   'reap_window': [],
-  'loss_match': files('../../../fs/client/losses/loss_match.c')}
+  'loss_match': files('../../../fs/client/losses/lost_or_deleted_paths.c')}
   test(name, executable('test_' + name, 'test_' + name + '.c', sources,
                         include_directories: [include, include_directories('../../../fs')],
                         link_with: [fs_lib, rules_lib, wire_lib, base_lib], dependencies: [cmocka, jansson]),

@@ -1,5 +1,5 @@
 /* Which removals of a mirror or an incremental backup a loss may explain. */
-#include "client/losses/loss_match.h"
+#include "client/losses/lost_or_deleted_paths.h"
 #include "client/spill_file.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* The list of acknowledged lost parts. */
 #include "rules/key.h"
 #include "rules/layout.h"
-#include "rules/lost_parts.h"
+#include "rules/lost_data_id_list.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

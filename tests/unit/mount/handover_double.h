@@ -5,11 +5,11 @@
 
 #include "store_double.h"
 
-#include "fs/core/changes/handover_catch_up.h"
+#include "fs/core/changes/changes_missed_during_handover.h"
 #include "fs/core/handover/handover.h"
 #include "fs/core/listing/readdir.h"
-#include "mount/handover/state.h"
-#include "mount/snapshot_fs.h"
+#include "mount/handover/saved_mount_state.h"
+#include "mount/snapshot_request_routing.h"
 
 struct worker {
     struct fs_config config;

@@ -6,7 +6,7 @@
 #include "core/coord/coord_own.h"
 #include "core/lease/dir_cache.h"
 #include "core/members/protocol_version.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 #include "rules/get_result_timestamp.h"
 #include "rules/sloppy_put_in_snapshot.h"
 

@@ -7,7 +7,7 @@
 #include "core/lease/dir_cache.h"
 #include "core/members/protocol_version.h"
 #include "core/view/view.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 #include "wire/client.h"
 
 #include <stdlib.h>

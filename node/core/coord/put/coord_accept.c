@@ -3,13 +3,13 @@
  * others theirs all at once, answers at q and finishes the rest behind the answer, with hints for
  * owners that could not be reached. */
 #include "core/coord/put/coord_put.h"
-#include "core/coord/put/put_withdrawal.h"
+#include "core/coord/put/full_disk_put_withdrawal.h"
 #include "core/coord/witness_failover.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/replica/full_disk_deletes.h"
 #include "core/replica/hint.h"
-#include "core/replica/unsettled_keys.h"
+#include "core/replica/keys_awaiting_consensus.h"
 #include "core/rpc/rpc_delta.h"
 #include "rules/delegation.h"
 

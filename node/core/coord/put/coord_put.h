@@ -84,7 +84,7 @@ struct coord_put {
     uint32_t others;             /* those that are asked to accept */
     uint32_t refused_by;         /* those that have refused the last accept for lack of space */
     struct era held_in;          /* of the last own accept that had the op in its chain */
-    bool withdraws;              /* this round undoes that accept (put_withdrawal.h) */
+    bool withdraws;              /* this round undoes that accept (full_disk_put_withdrawal.h) */
     bool chosen;                 /* q accepted */
     bool unknown;                /* the own copy is damaged */
     bool unread;   /* it is the only one: judged by what the directory's index says of it */

@@ -4,7 +4,7 @@
  *
  * Enters from: coord_put.c. Leaves to: coord_accept.c. */
 #include "core/coord/put/coord_put.h"
-#include "core/coord/put/put_withdrawal.h"
+#include "core/coord/put/full_disk_put_withdrawal.h"
 #include "core/replica/full_disk_deletes.h"
 #include "core/replica/snapshot_audit_progress.h"
 #include "rules/sloppy_put_in_snapshot.h"

@@ -18,8 +18,8 @@
 #include "core/retire/clean_session_end.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
-#include "rules/put_flags.h"
-#include "rules/stripe.h"
+#include "rules/request_flags.h"
+#include "rules/erasure_coding_layout.h"
 
 enum { BUSY_DOUBLINGS_MAX = 4, UNCODED_LOG_MS = 60000 };
 

@@ -7,7 +7,7 @@
 #include "core/rpc/transfer.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
-#include "rules/put_flags.h"
+#include "rules/request_flags.h"
 #include "rules/shards.h"
 #include "wire/pack.h"
 
