@@ -1,9 +1,11 @@
 /* The steps from the headers of a request to its handler. Each can end the request with an error.
  *
- *   1. the signature (auth/request_authentication.c)       4. the bucket, and its attributes if
- * needed
- *   2. names, parameters and headers         5. public access to it
- *   3. the rights of an access key           6. a body that is not streamed
+ *   1. the signature (auth/request_authentication.c)
+ *   2. names, parameters and headers
+ *   3. the rights of an access key
+ *   4. the bucket, and its attributes if needed
+ *   5. public access to it
+ *   6. a body that is not streamed
  *
  * A key may also read whatever is public. If only that could allow a request, every refusal is the
  * same, so a key for one directory learns nothing about the others. */

@@ -5,10 +5,12 @@
  *     notes    only in an indexed record: u8 notes (bit 0: durable), u64 compaction offset
  *     names    u16 size, bytes: the keys that refer to the file. In formats 2 and 4 some are the
  *              keys of buckets (chunks/hard_link_overflow.h), each followed by a u32: how many
- * names it has; bit 30: that may be wrong extents  u64 offset, u32 size, u32 start, 12+8 chunk, u32
- * chunk size, u64 checksum; a chunk of zeroes means the patch bytes, and `start` counts from their
- * beginning pages    see wire/file_pages.h patch bytes, the last of which may be the tail     u64
- * stored bytes, extended attributes (store/xattr_list.h), u32 size of the tail
+ *              names it has; bit 30: that may be wrong
+ *     extents  u64 offset, u32 size, u32 start, 12+8 chunk, u32 chunk size, u64 checksum; a chunk
+ *              of zeroes means the patch bytes, and `start` counts from their beginning
+ *     pages    see wire/file_pages.h
+ *     patch bytes, the last of which may be the
+ *     tail     u64 stored bytes, extended attributes (store/xattr_list.h), u32 size of the tail
  *
  * Flags: bit 0: the names refer to the file, all but the last n, which are in doubt, and no other
  * name does; n is in bits 2 to 7. Without it all names are in doubt. Bit 1: there is a tail.

@@ -9,8 +9,8 @@
  *     The writer's program has another name than the opener's.  cmd 7> f
  *
  *   A close by a child alone is no sign, because every child closes its inherited descriptors at
- * exec or exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any
- * close before the first write counts, because a missed redirection would hide a write error.
+ *   exec or exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any
+ *   close before the first write counts, because a missed redirection would hide a write error.
  * - SQLite and LMDB. Their processes share memory by mapping a file, which cannot work between
  *   mounts. Only one mount at a time may lock such a file.
  * - NFS servers. They acknowledge a truncation or a change of attributes as stable, so it is

@@ -6,7 +6,7 @@
  *      only sealed it (FLAG_CLOSING), remove the seal.
  *   2. If it is gone, choose a name: its last one, or a new one beside it if that is taken.
  *   3. Put the name in the location record (entries/renamed_dir_location.c). A mount that loses
- * this race starts again, so that two mounts cannot recreate the directory under two names.
+ *      this race starts again, so that two mounts cannot recreate the directory under two names.
  *   4. Put the directory, and read the location record again. If that has another name by now,
  *      delete the new entry.
  *   5. Check the directory's own parent in the same way.

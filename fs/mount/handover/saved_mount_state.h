@@ -1,8 +1,8 @@
 /* saved_mount_state: all that a mount's worker passes to the next one in a handover. It is written
  * once, when the mount is quiescent, into a sealed memory file.
  *
- *     "toystore handover\n"   u32 format   u64 checksum of the rest   one group
- * (handover_serialization.h)
+ *     "toystore handover\n"   u32 format   u64 checksum of the rest
+ *     one group (store/handover_serialization.h)
  *
  * A release must read the format of the release before it; tests/format-handover/ has a state of
  * each. The kernel keeps the features of the first reply to INIT, so a release that negotiates

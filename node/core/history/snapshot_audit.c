@@ -6,7 +6,8 @@
  *   PROBED     its Merkle root is with the other replicas, which fence on receipt
  *   COMPARING  it is compared with one whose root differs, and differing keys are settled
  *   COMPARED   it agrees with a majority, and waits for the keys of
- * replica/keys_awaiting_consensus.h FINISHED   it is recorded as audited, and becomes IDLE
+ *              replica/keys_awaiting_consensus.h
+ *   FINISHED   it is recorded as audited, and becomes IDLE
  *
  * A partition returns to IDLE unfinished if its view changes, or if a key cannot be settled.
  * A replica that is still copying the partition is compared only while no majority is left without
