@@ -16,7 +16,7 @@ lines() { echo $(cat "$@"); }
 
 # ---- a mount that is killed under its writers; the other parts run meanwhile ----
 
-# Lines of 1000 bytes that say when they were written, ten a second, into files that stay open.
+# Numbered lines of 1000 bytes, ten a second, into files that stay open.
 seq 20000 >"$work/killed/replaced"
 python3 - "$work/killed" "$work/writing" <<'END' 2>"$work/writer" &
 import sys, time
@@ -25,7 +25,7 @@ files = [open(f"{directory}/{name}", "w") for name in ("replaced", "new")]
 number = 0
 while True:
     for file in files:
-        file.write(f"{number} {time.time():.3f}".ljust(999) + "\n")
+        file.write(str(number).ljust(999) + "\n")
         file.flush()
     number += 1
     if number == 1:
@@ -134,24 +134,27 @@ is "the disk space of a hole" 0 "$(du "$a/g" | awk '{print $1}')"
 
 due() { [ "$(now_ms)" -ge $kill_ms ]; }
 wait_for 60 due
-kill -9 "${pid_of[killed]}" && killed_ms=$(now_ms)
+# tests/unit/files/test_attribute_changes.c checks, in virtual time, how soon the writes are published.
+declare -A seen
+published_lines() { awk 'length($0) == 999' "$b/$1" | wc -l; }
+is_published() { [ "$(published_lines "$1")" -ge 100 ]; }
+for name in replaced new; do
+    wait_for 120 is_published $name || fail "$name is not published while it is open"
+    seen[$name]=$(published_lines $name)
+done
+kill -9 "${pid_of[killed]}"
 kill -9 "${pid_of[writer]}" 2>/dev/null # unless it ended with its files
 wait "${pid_of[killed]}" "${pid_of[writer]}" 2>/dev/null
 unset "pid_of[killed]" "pid_of[writer]"
 
-# The first lines, all of them, and the last of those not older than that; a second more for the
-# publication itself.
-lost_at_most() { # NAME SECONDS
-    awk -v killed="$killed_ms" -v most="$2" '
+# The file has the first lines without a gap, and at least those that another mount has seen.
+damage_of() { # NAME
+    awk -v seen="${seen[$1]}" '
         $1 != NR - 1 || length($0) != 999 { print "line " NR " is: " substr($0, 1, 40); bad = 1; exit }
-        { last = $2 * 1000 }
-        END {
-            if (!bad && killed - last > (most + 1) * 1000)
-                printf "%.1f s are gone, and %d lines are there\n", (killed - last) / 1000, NR
-        }' "$b/$1"
+        END { if (!bad && NR < seen) print NR " of " seen " published lines are there" }' "$b/$1"
 }
-is "a file that is written anew when its mount is killed" "" "$(lost_at_most replaced 30)"
-is "a new file that is written when its mount is killed" "" "$(lost_at_most new 5)"
+is "a file that is written anew when its mount is killed" "" "$(damage_of replaced)"
+is "a new file that is written when its mount is killed" "" "$(damage_of new)"
 
 dated "40 s later" "$a"
 dated "40 s later in another mount" "$b"

@@ -1,5 +1,5 @@
-/* When other mounts see a chmod, chown or utimes of a file that has unpublished writes, and what
- * the kernel may keep of its attributes. */
+/* When other mounts see a file's unpublished writes, and a chmod, chown or utimes of such a file;
+ * and what the kernel may keep of its attributes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -235,6 +235,30 @@ static void a_new_file_invalidates_only_a_size_that_the_kernel_trusts(void **sta
     }
 }
 
+/* A mount that is killed loses the writes of this time at most, even if its writers never pause. */
+static void writes_without_a_close_are_published_in_time(void **state)
+{
+    (void)state;
+    static const struct {
+        int flags;
+        unsigned delay_s;
+    } cases[] = {{0, 5}, {O_TRUNC, 30}};
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        uint64_t handle = write_unpublished(LARGE, cases[i].flags);
+        off_t written = LARGE;
+        for (unsigned round = 0; round < 2; round++) {
+            for (unsigned second = 0; second < cases[i].delay_s; second++) {
+                assert_int_equal(write_at(writer, handle, (uint64_t)written++, "x", false), 0);
+                if (round == 0)
+                    assert_int_equal(stat_in(reader).st_size, LARGE);
+                pass_ms(1000);
+            }
+            assert_int_equal(stat_in(reader).st_size, written);
+        }
+        close_file(handle);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -243,6 +267,7 @@ int main(void)
         TEST(a_removed_permission_is_published_before_the_reply),
         TEST(other_changes_wait_briefly_for_a_close),
         TEST(an_unfinished_overwrite_stays_private),
+        TEST(writes_without_a_close_are_published_in_time),
         TEST(permissions_for_new_contents_do_not_expose_the_old),
         TEST(a_write_clears_a_set_id_bit_that_its_mount_has_not_seen),
         TEST(a_new_file_invalidates_only_a_size_that_the_kernel_trusts),
