@@ -1,5 +1,5 @@
 /* page_tree: builds trees of pages and the records that refer to them, for tests that have no file
- * layer (wire/file_pages.h has the format). */
+ * layer (wire/extent_page_format.h has the format). */
 #ifndef TOYSTORE_TESTS_PAGE_TREE_H
 #define TOYSTORE_TESTS_PAGE_TREE_H
 

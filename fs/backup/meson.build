@@ -30,7 +30,7 @@ backup_sources = backup_decoder_sources + bucket_member_source + backup_output_s
   'restore/bucket_selection.c',
   'format/incremental_chain.c',
   'restore/chain_position_record.c',
-  'write/copy.c',
+  'write/files_to_archive.c',
   'write/copy_queue.c',
   'restore/deletions.c',
   'restore/extract.c',

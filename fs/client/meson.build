@@ -1,7 +1,7 @@
 # The blocking connection to a node, and what the commands, backup and mirror build on it.
 # The only source that names protocol versions. Tests compile it again for an older command line.
 cli_hello_source = files('connection/remote_methods.c')
-barrier_source = files('access/search_restrictions.c')
+barrier_source = files('access/unsearchable_parent_dirs.c')
 node_cache_source = files('scan/directory_node_cache.c')
 receiver_note_decoder_sources = files('overlay/mirror_journal.c', 'overlay/mirror_source_identity.c')
 local_sync_source = files('local_sync.c')
@@ -55,7 +55,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'scan/file_prefetch.c',
   'scan/range_comparison.c',
   'scan/scanned_tree.c',
-  'scan/scanned_tree_scan.c',
+  'scan/tree_table_builder.c',
   'settings/setting_update.c',
   'settings/snapshot_settings.c',
   'settings/snapshots.c',

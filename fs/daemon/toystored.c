@@ -15,7 +15,7 @@
 
 #include "base/stdout_errors.h"
 #include "base/name_quoting.h"
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 #include "http/http.h"
 #include "s3/graceful_shutdown.h"
 #include "s3/server.h"

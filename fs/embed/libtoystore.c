@@ -4,12 +4,12 @@
  * Enters from any program; leaves to the node's thread by driver_post. */
 #include "base/name_quoting.h"
 #include "base/clock.h"
-#include "embed/node_degraded.h"
+#include "embed/reduced_redundancy_notice.h"
 #include "startup/upgrade_hold_file.h"
 #include "embed/node_state_accessors.h"
 #include "embed/node_unresponsive_peers.h"
 #include "embed/node_pending_cleanups.h"
-#include "embed/node_transfers.h"
+#include "embed/shared_chunk_transfer_queues.h"
 #include "embed/node_thread.h"
 #include "options/options.h"
 
@@ -20,7 +20,7 @@
 #include "fs/core/requests/garbage_collector.h"
 #include "fs/core/requests/cleanup_retry.h"
 #include "secret/secrets.h"
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 #include "vfs/rpc_put_delete.h"
 
 #include <sched.h>

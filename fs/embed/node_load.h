@@ -1,7 +1,7 @@
 /* node_load: lets the servers in a node's process count their requests for `toystore top`. Call
  * these functions on the node's thread, or before the node runs. */
-#ifndef TOYSTORE_NODE_LOAD_H
-#define TOYSTORE_NODE_LOAD_H
+#ifndef TOYSTORE_FS_EMBED_NODE_LOAD_H
+#define TOYSTORE_FS_EMBED_NODE_LOAD_H
 
 #include "core/state/load_counters.h"
 

@@ -1,6 +1,6 @@
 /* node_thread: the embedding API's node object, and calls into the node's thread. */
-#ifndef TOYSTORE_NODE_THREAD_H
-#define TOYSTORE_NODE_THREAD_H
+#ifndef TOYSTORE_FS_EMBED_NODE_THREAD_H
+#define TOYSTORE_FS_EMBED_NODE_THREAD_H
 
 #include "startup/node.h"
 

@@ -2,7 +2,7 @@
  */
 #include "embed/trusted_expiry_clock_timer.h"
 
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 #include "fs/core/store/internal_record.h"
 #include "vfs/trusted_expiry_clock.h"
 #include "wire/messages.h"

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/name_quoting.h"
 #include "rules/key.h"
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 
 #include <jansson.h>
 #include <stdlib.h>

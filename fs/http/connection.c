@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "http/percent_encoding.h"
 #include "http/headers.h"
-#include "embed/node_offload.h"
+#include "embed/worker_thread_access.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -7,7 +7,7 @@
 #include "base/name_quoting.h"
 #include "http/html.h"
 #include "fs/core/store/report_decode.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 #include "vfs/vfs_fingerprint.h"
 
 #include <jansson.h>

@@ -2,7 +2,7 @@
 #include "http/snapshot_view.h"
 
 #include "fs/core/store/backend_snapshot.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* A pool of vfs instances, one for each request in progress; see vfs_pool.h. */
 #include "http/vfs_pool.h"
 
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 
 enum { QUORUM_TIMEOUT_MS = 5000 };
 

@@ -4,7 +4,7 @@
 
 #include "base/external_sorter.h"
 #include "buckets/bucket.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 /* Opens a directory of a scanned tree as a bucket. */
 struct bucket bucket_of_entry(struct scanned_tree *scanned, uint32_t entry);

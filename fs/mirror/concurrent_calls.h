@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_MIRROR_CONCURRENT_CALLS_H
 #define TOYSTORE_FS_MIRROR_CONCURRENT_CALLS_H
 
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 enum { WINDOW_SIZE = 32 };
 

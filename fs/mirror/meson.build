@@ -16,7 +16,7 @@ mirror_sources = mirror_decoder_sources + mirror_buckets_source + mirror_window_
   'peer_connection.c',
   'overwrite_option.c',
   'run_context.c',
-  'tree_access.c',
+  'open_scanned_trees.c',
   'receive/sender_admission.c',
   'receive/apply_plan.c',
   'receive/local_change_check.c',

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_MIRROR_PLAN_METADATA_H
 
 #include "mirror/format/plan.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 /* Reads into `items` the extended attributes and symlink targets that a mirror needs: those of
  * items with `described` set. Item i belongs to entry i of `scanned`. Exits on failure. */

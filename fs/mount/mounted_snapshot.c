@@ -2,7 +2,7 @@
 #include "mount/mounted_snapshot.h"
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/backend_snapshot.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 
 #include "base/hash.h"
 

@@ -3,7 +3,7 @@
  */
 #include "mount/mount_priv.h"
 
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 #include "fs/core/store/report_decode.h"
 #include "http/http.h"
 #include "mount/point.h"

@@ -4,7 +4,7 @@
 #include "s3/request_state.h"
 
 #include "base/bulk_buffer.h"
-#include "embed/node_offload.h"
+#include "embed/worker_thread_access.h"
 
 #include <stdlib.h>
 

@@ -15,7 +15,7 @@
 #include "vfs/vfs_extents.h"
 #include "vfs/vfs_fingerprint.h"
 #include "vfs/vfs_handle.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 
 #include <stdio.h>
 #include <stdlib.h>

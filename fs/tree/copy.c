@@ -4,7 +4,7 @@
 #include "base/state_table.h"
 #include "tree/cleanup_journal.h"
 #include "tree/trash_entry_lease.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
 #include "vfs/vfs_copy_workspace.h"

@@ -1,6 +1,6 @@
 # Walking, comparing, copying and removing trees. Part of fs_lib. The paths are relative to fs/.
 fs_names += [
-  'tree/bucket_rescue.c',
+  'tree/trashed_bucket_recovery.c',
   'tree/clone.c',
   'tree/clone_directory.c',
   'tree/clone_entry.c',

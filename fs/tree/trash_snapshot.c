@@ -6,11 +6,11 @@
 #include "fs/core/store/backend_snapshot.h"
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/internal_record.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 #include "rules/key.h"
 #include "tree/trash_list.h"
 #include "tree/tree_compare.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
 

@@ -11,7 +11,7 @@
 #include "rules/delegation.h"
 #include "tree/cleanup_journal.h"
 #include "vfs/vfs_resumable_deletion.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
 

@@ -10,7 +10,7 @@
 #include "vfs/vfs.h"
 
 /* Reports that an S3 bucket with object versions was moved to `path` instead of being deleted
- * (bucket_rescue.h). */
+ * (trashed_bucket_recovery.h). */
 typedef void bucket_rescued_fn(void *arg, const char *path);
 
 struct reap_options {

@@ -1,12 +1,12 @@
 /* The states in which a reaper deletes the names of one round; see tree_delete_priv.h. */
 #include "tree/tree_delete_priv.h"
 
-#include "tree/bucket_rescue.h"
+#include "tree/trashed_bucket_recovery.h"
 #include "tree/quota_and_class_removal.h"
 #include "tree/cleanup_journal.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_resumable_deletion.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 #include "vfs/vfs_trash.h"
 
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #define TOYSTORE_FS_TREE_WALKER_H
 
 #include "base/scratch_file.h"
-#include "vfs/result_copy.h"
+#include "vfs/owned_call_result.h"
 
 struct walker;
 

@@ -96,7 +96,7 @@ void format_age(int64_t age_s, char ret[AGE_TEXT_SIZE]);
  * a path may not be. */
 const char *string_of_bytes(struct arena *arena, const char *text);
 
-/* ---- members.c ---- */
+/* ---- client_and_version_warnings.c ---- */
 
 void members_load(struct judgement *judgement);
 void members_release(struct judgement *judgement);
@@ -225,9 +225,9 @@ struct tolerance_info describe_tolerance(const struct judgement *judgement);
 
 /* ---- the other steps ---- */
 
-/* Adds the health warnings that the members report about themselves (nodes.c). */
+/* Adds the health warnings that the members report about themselves (node_reported_warnings.c). */
 void judge_troubles(struct judgement *judgement);
-/* Warns about unfinished rebalancing, catch-up and hinted handoff (nodes.c). */
+/* Warns about unfinished rebalancing, catch-up and hinted handoff (node_reported_warnings.c). */
 void judge_work(struct judgement *judgement);
 /* Warns if the measured fault tolerance is below that of the ring layout, and no other warning
  * explains why (summary.c). */
@@ -247,16 +247,16 @@ const struct survey_info *judgement_survey(const struct judgement *judgement);
  * node (summary.c). */
 bool survey_proves_second_copy(const struct judgement *judgement);
 /* Returns the advice for a warning about unfinished background work: of the node with this
- * `status`, or of any node if that is NULL (nodes.c). */
+ * `status`, or of any node if that is NULL (node_reported_warnings.c). */
 const char *advise_on_work(const struct judgement *judgement, const struct status_report *status);
 /* Returns a warning added so far about a full, absent or failing disk, which can hold up the work
- * of any node; or NULL (nodes.c). */
+ * of any node; or NULL (node_reported_warnings.c). */
 const struct warning_info *work_obstacle(const struct judgement *judgement);
 /* Returns the number of chunks that the node has yet to fetch: 0 for a release without pack files,
- * whose chunks arrive with their records (nodes.c). */
+ * whose chunks arrive with their records (node_reported_warnings.c). */
 unsigned long long node_chunks_to_fetch(const struct status_report *status);
 /* Returns true if the node is rebalancing data, and not just waiting for a node that is down
- * (nodes.c). */
+ * (node_reported_warnings.c). */
 bool node_moves_data(const struct status_report *status);
 /* Returns the number of the node's partitions in the newest ring layout whose data it has yet to
  * receive in full. */

@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 
 enum {
     /* Most changed directories kept referenced, to batch their time updates. */
@@ -217,7 +217,7 @@ void vfs_describe(struct vfs_call *call, struct vfs_node *node);
  * entry of the directory is created or removed. */
 void vfs_directory_changes(struct vfs_node *dir);
 
-/* ---- vfs_backend_wrapper.c ---- */
+/* ---- vfs_store_error_capture.c ---- */
 struct store_face vfs_store_face(struct vfs *vfs);
 
 /* ---- vfs_walk.c ---- */
@@ -258,7 +258,7 @@ void vfs_file_free(struct vfs_file *file);
  * explicitly. */
 void vfs_hold_back(struct vfs_file *file);
 
-/* ---- vfs_inspect.c ---- */
+/* ---- vfs_stat_with_contents.c ---- */
 /* Decodes a list of extended attributes (store/xattr_list.h) into the result. */
 void vfs_describe_xattrs(struct vfs_call *call, struct slice list);
 /* Returns the encoded extended attributes of an entry that was read together with its file record.

@@ -7,7 +7,7 @@
 #include "core/client_traffic.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
-#include "core/coord/relay/relay_serve.h"
+#include "core/coord/relay/chunk_relay_serve.h"
 #include "core/delegate/delegate.h"
 #include "core/history/snapshot_audit.h"
 #include "core/history/history.h"

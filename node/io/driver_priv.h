@@ -260,13 +260,14 @@ struct embed {
     uint64_t busy_us; /* when a descriptor was last ready, or a call answered */
     bool looking;     /* without sleeping, since then */
     unsigned vain, skipped;
-    void (*lease_ended)(void *arg, uint64_t hash); /* io/lease_hook.h; NULL: none */
+    void (*lease_ended)(void *arg, uint64_t hash); /* io/lease_recall_callback.h; NULL: none */
     void *lease_arg;
 };
 
 int embed_init(struct embed *embed, struct driver *driver);
 void embed_reply(struct embed *embed, const struct action *action);
-/* Passes the leases that the core's last step has ended to the hook of io/lease_hook.h. */
+/* Passes the leases that the core's last step has ended to the hook of io/lease_recall_callback.h.
+ */
 void embed_report_leases(struct embed *embed);
 /* Is the next request on a watched descriptor worth looking out for, without going to sleep? */
 bool embed_looks_out(struct embed *embed);

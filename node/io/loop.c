@@ -5,7 +5,7 @@
  * callbacks. */
 #include "base/clock.h"
 #include "io/driver_priv.h"
-#include "io/lease_hook.h"
+#include "io/lease_recall_callback.h"
 #include "io/open_files_hook.h"
 #include "core/retire/open_file_query.h"
 

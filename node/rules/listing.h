@@ -1,7 +1,7 @@
 /* listing: what TOYSTORE_LISTING keeps for a key, so that a directory is listed without reading
- * values. Written in the batch that writes the record; rules/listing_rows.h says under which name.
- * Immutable keys and the root have no entry; a tombstone has one, since the newer of two replicas'
- * answers must win. */
+ * values. Written in the batch that writes the record; rules/listing_index_rows.h says under which
+ * name. Immutable keys and the root have no entry; a tombstone has one, since the newer of two
+ * replicas' answers must win. */
 #ifndef TOYSTORE_RULES_LISTING_H
 #define TOYSTORE_RULES_LISTING_H
 

@@ -3,8 +3,8 @@
  *
  * Failures are ignored: a user or a container lacks CAP_SYS_RESOURCE, and must run all the same.
  * `process` is a directory name in /proc. */
-#ifndef TOYSTORE_OOM_SCORE_H
-#define TOYSTORE_OOM_SCORE_H
+#ifndef TOYSTORE_SYSTEM_OOM_SCORE_H
+#define TOYSTORE_SYSTEM_OOM_SCORE_H
 
 #include <stdbool.h>
 

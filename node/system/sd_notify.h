@@ -1,7 +1,7 @@
 /* sd_notify: reports this process's state to its service manager with the sd_notify(3) protocol:
  * lines of NAME=value, in datagrams to the socket that $NOTIFY_SOCKET names. */
-#ifndef TOYSTORE_SD_NOTIFY_H
-#define TOYSTORE_SD_NOTIFY_H
+#ifndef TOYSTORE_SYSTEM_SD_NOTIFY_H
+#define TOYSTORE_SYSTEM_SD_NOTIFY_H
 
 #include <stdbool.h>
 

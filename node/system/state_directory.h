@@ -1,6 +1,6 @@
 /* state_directory: where toystore keeps notes on this machine, outside any data directory. */
-#ifndef TOYSTORE_STATE_DIRECTORY_H
-#define TOYSTORE_STATE_DIRECTORY_H
+#ifndef TOYSTORE_SYSTEM_STATE_DIRECTORY_H
+#define TOYSTORE_SYSTEM_STATE_DIRECTORY_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,8 +3,8 @@
  * Root follows a symbolic link of another user only to a directory of that same user, who could
  * write there anyway. The result is a descriptor, so a later rename on the way changes nothing.
  * For other users than root, paths have their usual meaning, and every check passes. */
-#ifndef TOYSTORE_TRUSTED_PATH_H
-#define TOYSTORE_TRUSTED_PATH_H
+#ifndef TOYSTORE_SYSTEM_TRUSTED_PATH_H
+#define TOYSTORE_SYSTEM_TRUSTED_PATH_H
 
 #include <stdbool.h>
 #include <sys/stat.h>

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_WIRE_FILE_PIECES_H
 #define TOYSTORE_WIRE_FILE_PIECES_H
 
-#include "wire/file_pages.h"
+#include "wire/extent_page_format.h"
 
 /* Then FILEID, with the number of a bucket in its first byte: where the file has more names. */
 #define FILE_BUCKETS ".toystore/names/"

@@ -14,7 +14,7 @@
 #include "io/store/store_rocksdb.h"
 #include "rules/snapshot_settings.h"
 #include "rules/key.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 #include <glob.h>
 #include <limits.h>

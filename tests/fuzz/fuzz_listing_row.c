@@ -2,7 +2,7 @@
  * also serves as the name of an entry, whose positions must lead back to it. */
 #include "fuzz.h"
 
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 #include <sys/stat.h>
 

@@ -9,7 +9,7 @@
 #include "rules/delegation.h"
 #include "rules/key.h"
 #include "rules/rename_intent.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 
 #include <stdio.h>
 

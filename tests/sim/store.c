@@ -3,7 +3,7 @@
 #include "sim/sim.h"
 
 #include "base/hash.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 #include <stdlib.h>
 

@@ -11,7 +11,7 @@
 #include "core/coord/chunk_read_repair.h"
 #include "core/coord/coord_priv.h"
 #include "core/coord/get/coord_get.h"
-#include "core/coord/relay/relay.h"
+#include "core/coord/relay/chunk_relay.h"
 #include "core/coord/witness_failover.h"
 #include "core/view/view.h"
 

@@ -1,6 +1,6 @@
 /* Converts POSIX ACLs between the text in an archive and the binary form of store/acl.h. */
-#ifndef TOYSTORE_FS_BACKUP_ACL_TEXT_H
-#define TOYSTORE_FS_BACKUP_ACL_TEXT_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_ACL_TEXT_H
+#define TOYSTORE_FS_BACKUP_FORMAT_ACL_TEXT_H
 
 #include "base/buf.h"
 

@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_BACKUP_FORMAT_ARCHIVE_LABEL_H
 
 #include "base/buf.h"
-#include "client/access/search_restrictions.h"
+#include "client/access/unsearchable_parent_dirs.h"
 #include "fs/core/classes/storage_class_list.h"
 
 enum {

@@ -11,8 +11,8 @@
  *   removed    the path, and pairs of key and ID      anywhere; it takes effect at the end
  *
  * The suffix of a data member ends with "." and the version's ID. */
-#ifndef TOYSTORE_FS_BACKUP_BUCKET_MEMBER_H
-#define TOYSTORE_FS_BACKUP_BUCKET_MEMBER_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_BUCKET_MEMBER_H
+#define TOYSTORE_FS_BACKUP_FORMAT_BUCKET_MEMBER_H
 
 #include "buckets/object_version_list.h"
 

@@ -1,8 +1,8 @@
 /* The checksum of an archive: the sum of the XXH3 hashes of its blocks, each seeded with its
  * number. It covers all bytes before the end marker, so the last block may be short. A sum lets the
  * writer take blocks back. format.h has its place in the archive. */
-#ifndef TOYSTORE_FS_BACKUP_CHECKSUM_H
-#define TOYSTORE_FS_BACKUP_CHECKSUM_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_CHECKSUM_H
+#define TOYSTORE_FS_BACKUP_FORMAT_CHECKSUM_H
 
 #include "base/buf.h"
 

@@ -26,8 +26,8 @@
  * releases print its name and fail. Later ones skip it.
  *
  * A real file below a directory ".toystore" is archived with "./" in front of its name. */
-#ifndef TOYSTORE_FS_BACKUP_FORMAT_H
-#define TOYSTORE_FS_BACKUP_FORMAT_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_FORMAT_H
+#define TOYSTORE_FS_BACKUP_FORMAT_FORMAT_H
 
 #define BACKUP_RESERVED ".toystore"
 /* Lists the paths that were deleted since the previous backup. Only valid as the first member. */

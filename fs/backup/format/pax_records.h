@@ -3,8 +3,8 @@
  * libarchive adds the fraction of a time before 1970 instead of subtracting it, ignores global
  * headers, and since 3.7.5 drops extended attributes whose names exceed 128 bytes. Version 3.8
  * also loses the mode of a member that has an ACL. */
-#ifndef TOYSTORE_FS_BACKUP_PAX_RECORDS_H
-#define TOYSTORE_FS_BACKUP_PAX_RECORDS_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_PAX_RECORDS_H
+#define TOYSTORE_FS_BACKUP_FORMAT_PAX_RECORDS_H
 
 #include "vfs/vfs.h"
 

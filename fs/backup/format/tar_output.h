@@ -3,8 +3,8 @@
  * A regular file is written under a temporary name, and replaces an older file only when it is
  * complete and synced. Devices, pipes and standard output are written directly, in the blocks that
  * tape drives expect. Functions return 0 or a negative errno for trusted_strerror(). */
-#ifndef TOYSTORE_FS_BACKUP_TAR_OUTPUT_H
-#define TOYSTORE_FS_BACKUP_TAR_OUTPUT_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_TAR_OUTPUT_H
+#define TOYSTORE_FS_BACKUP_FORMAT_TAR_OUTPUT_H
 
 #include "base/buf.h"
 #include "client/local_sync.h"

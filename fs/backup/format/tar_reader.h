@@ -1,7 +1,7 @@
 /* Reads the members of a tar archive from any writer, compressed or not. Names are bytes; no
  * character set is converted. Problems of the archive are printed here. */
-#ifndef TOYSTORE_FS_BACKUP_TAR_READER_H
-#define TOYSTORE_FS_BACKUP_TAR_READER_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_TAR_READER_H
+#define TOYSTORE_FS_BACKUP_FORMAT_TAR_READER_H
 
 #include "base/buf.h"
 #include "backup/format/archive_label.h"

@@ -1,7 +1,7 @@
 /* Feeds the decompressed bytes of an archive to libarchive's tar reader, and keeps the raw header
  * blocks of the current member for pax_records.h. */
-#ifndef TOYSTORE_FS_BACKUP_TAR_SOURCE_H
-#define TOYSTORE_FS_BACKUP_TAR_SOURCE_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_TAR_SOURCE_H
+#define TOYSTORE_FS_BACKUP_FORMAT_TAR_SOURCE_H
 
 #include "base/buf.h"
 #include "backup/format/checksum.h"

@@ -1,6 +1,6 @@
 /* Recognizes the headers that a backup writes around its members (format.h). Pure. */
-#ifndef TOYSTORE_FS_BACKUP_TAR_TRAILER_H
-#define TOYSTORE_FS_BACKUP_TAR_TRAILER_H
+#ifndef TOYSTORE_FS_BACKUP_FORMAT_TAR_TRAILER_H
+#define TOYSTORE_FS_BACKUP_FORMAT_TAR_TRAILER_H
 
 #include "base/buf.h"
 

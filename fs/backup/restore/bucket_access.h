@@ -4,8 +4,8 @@
  * a bucket that existed before the command keeps its own, and only one that the command has created
  * takes the archived ones. If a later archive of a chain changes them, the bucket is private until
  * that archive is complete, because until then it holds files that the archive deletes. */
-#ifndef TOYSTORE_FS_BACKUP_BUCKET_ACCESS_H
-#define TOYSTORE_FS_BACKUP_BUCKET_ACCESS_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_BUCKET_ACCESS_H
+#define TOYSTORE_FS_BACKUP_RESTORE_BUCKET_ACCESS_H
 
 #include "backup/restore/extract_job.h"
 

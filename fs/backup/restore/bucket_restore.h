@@ -7,8 +7,8 @@
  * A cluster with an older member cannot store any of this. The files are then restored as usual,
  * and the command fails at its end.
  */
-#ifndef TOYSTORE_FS_BACKUP_BUCKET_RESTORE_H
-#define TOYSTORE_FS_BACKUP_BUCKET_RESTORE_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_BUCKET_RESTORE_H
+#define TOYSTORE_FS_BACKUP_RESTORE_BUCKET_RESTORE_H
 
 #include "backup/format/bucket_member.h"
 #include "backup/restore/extract.h"

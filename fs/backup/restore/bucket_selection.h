@@ -2,8 +2,8 @@
  * the buckets at or below the path, and the versions of the keys there that the last archive still
  * has.
  */
-#ifndef TOYSTORE_FS_BACKUP_BUCKET_SELECTION_H
-#define TOYSTORE_FS_BACKUP_BUCKET_SELECTION_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_BUCKET_SELECTION_H
+#define TOYSTORE_FS_BACKUP_RESTORE_BUCKET_SELECTION_H
 
 #include "backup/restore/extract.h"
 

@@ -2,8 +2,8 @@
  *
  * Only listed paths are removed, and no symbolic link is followed. A directory that has gained
  * other entries since the backup stays. */
-#ifndef TOYSTORE_FS_BACKUP_DELETIONS_H
-#define TOYSTORE_FS_BACKUP_DELETIONS_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_DELETIONS_H
+#define TOYSTORE_FS_BACKUP_RESTORE_DELETIONS_H
 
 #include "backup/path_map.h"
 #include "client/files/blocking_store_io.h"

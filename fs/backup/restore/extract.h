@@ -5,11 +5,11 @@
  * times are set there too, because every change to a directory's entries alters them. So are
  * the permissions of a directory that an incremental backup opens up: until then it may hold files
  * that only its former permissions protect. */
-#ifndef TOYSTORE_FS_BACKUP_EXTRACT_H
-#define TOYSTORE_FS_BACKUP_EXTRACT_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_EXTRACT_H
+#define TOYSTORE_FS_BACKUP_RESTORE_EXTRACT_H
 
 #include "base/waitq.h"
-#include "client/access/search_restrictions.h"
+#include "client/access/unsearchable_parent_dirs.h"
 #include "backup/path_map.h"
 #include "backup/restore/settings_restore.h"
 #include "backup/format/tar_reader.h"

@@ -1,7 +1,7 @@
 /* The calls that create one member of an archive in the store. Private to extract.c, which orders
  * the members and records their outcome. Functions return 0 or a negative errno. */
-#ifndef TOYSTORE_FS_BACKUP_EXTRACT_JOB_H
-#define TOYSTORE_FS_BACKUP_EXTRACT_JOB_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_EXTRACT_JOB_H
+#define TOYSTORE_FS_BACKUP_RESTORE_EXTRACT_JOB_H
 
 #include "backup/restore/extract.h"
 

@@ -1,7 +1,7 @@
 /* toystore restore: extracts tar archives into the store; see toystore-backup(7). Each function
  * prints the cause of a failure, and returns an exit status. */
-#ifndef TOYSTORE_FS_BACKUP_RESTORE_H
-#define TOYSTORE_FS_BACKUP_RESTORE_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_RESTORE_H
+#define TOYSTORE_FS_BACKUP_RESTORE_RESTORE_H
 
 #include "client/client.h"
 

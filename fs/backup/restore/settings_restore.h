@@ -4,8 +4,8 @@
  * in their class. Quotas and the setting for snapshots follow after the last archive: snapshots
  * that are off would refuse a hard link that was made before they were turned off. A setting that
  * is refused is reported, and does not stop the restore of files. */
-#ifndef TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
-#define TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
+#ifndef TOYSTORE_FS_BACKUP_RESTORE_SETTINGS_RESTORE_H
+#define TOYSTORE_FS_BACKUP_RESTORE_SETTINGS_RESTORE_H
 
 #include "backup/directory_settings.h"
 #include "client/client.h"

@@ -1,5 +1,5 @@
 /* Keeps restored files from users whom the parent directories of the backup's source kept out. The
- * permissions of such a parent are a *barrier* (client/access/search_restrictions.h).
+ * permissions of such a parent are a *barrier* (client/access/unsearchable_parent_dirs.h).
  *
  * The permissions of the member "./" are restricted (narrowed) by the barriers that the target's
  * own parents do not replace, so a restore in place changes nothing. If the target keeps its

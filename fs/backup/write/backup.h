@@ -1,7 +1,7 @@
 /* toystore backup: writes a directory tree to a tar archive while the cluster is in use; see
  * toystore-backup(7). Each function prints the cause of a failure, and returns an exit status. */
-#ifndef TOYSTORE_FS_BACKUP_BACKUP_H
-#define TOYSTORE_FS_BACKUP_BACKUP_H
+#ifndef TOYSTORE_FS_BACKUP_WRITE_BACKUP_H
+#define TOYSTORE_FS_BACKUP_WRITE_BACKUP_H
 
 #include "client/client.h"
 

@@ -1,11 +1,11 @@
 /* Writes the settings and versions of S3 buckets into an archive (bucket_member.h), after its
  * files. An incremental backup writes those that differ from their stamps (bucket_index_entries.h).
  */
-#ifndef TOYSTORE_FS_BACKUP_BUCKET_EXPORT_H
-#define TOYSTORE_FS_BACKUP_BUCKET_EXPORT_H
+#ifndef TOYSTORE_FS_BACKUP_WRITE_BUCKET_EXPORT_H
+#define TOYSTORE_FS_BACKUP_WRITE_BUCKET_EXPORT_H
 
 #include "backup/write/bucket_index_entries.h"
-#include "backup/write/copy.h"
+#include "backup/write/files_to_archive.h"
 
 struct bucket_export {
     struct copier *copier;

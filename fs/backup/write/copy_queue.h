@@ -1,7 +1,7 @@
 /* Hands out the changed entries of a scan in order, and looks the next ones up meanwhile. Otherwise
  * each small file would cost a round trip. */
-#ifndef TOYSTORE_FS_BACKUP_COPY_QUEUE_H
-#define TOYSTORE_FS_BACKUP_COPY_QUEUE_H
+#ifndef TOYSTORE_FS_BACKUP_WRITE_COPY_QUEUE_H
+#define TOYSTORE_FS_BACKUP_WRITE_COPY_QUEUE_H
 
 #include "backup/write/tree_scan.h"
 

@@ -1,8 +1,8 @@
 /* The index of incremental backups: a stamp for each path that the chain of archives restores.
  *
  * The stamps are in a scratch space, whose error the caller checks before it uses a result. */
-#ifndef TOYSTORE_FS_BACKUP_INDEX_H
-#define TOYSTORE_FS_BACKUP_INDEX_H
+#ifndef TOYSTORE_FS_BACKUP_WRITE_INDEX_H
+#define TOYSTORE_FS_BACKUP_WRITE_INDEX_H
 
 #include "backup/format/archive_label.h"
 #include "backup/write/path_table.h"

@@ -11,8 +11,8 @@
  * step 1, and leaves step 3 to index_file_confirm().
  *
  * Functions that fail have printed the reason. */
-#ifndef TOYSTORE_FS_BACKUP_INDEX_FILE_H
-#define TOYSTORE_FS_BACKUP_INDEX_FILE_H
+#ifndef TOYSTORE_FS_BACKUP_WRITE_INDEX_FILE_H
+#define TOYSTORE_FS_BACKUP_WRITE_INDEX_FILE_H
 
 #include "backup/write/index_cluster_check.h"
 #include "client/local_sync.h"

@@ -9,7 +9,7 @@
 #ifndef TOYSTORE_FS_BACKUP_WRITE_LOST_PATH_RETENTION_H
 #define TOYSTORE_FS_BACKUP_WRITE_LOST_PATH_RETENTION_H
 
-#include "backup/write/copy.h"
+#include "backup/write/files_to_archive.h"
 
 /* Flags the indexed paths that are missing but may be lost, so that they and their directories are
  * not listed as deleted, and reports them. Does nothing if the scan had an error. `has_new_loss`: a

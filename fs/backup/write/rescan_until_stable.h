@@ -8,7 +8,7 @@
 #ifndef TOYSTORE_FS_BACKUP_WRITE_RESCAN_UNTIL_STABLE_H
 #define TOYSTORE_FS_BACKUP_WRITE_RESCAN_UNTIL_STABLE_H
 
-#include "backup/write/copy.h"
+#include "backup/write/files_to_archive.h"
 
 /* Archives the files below `top` that differ from copier->index (NULL: all), and updates the index.
  * The archive is complete if copier_can_continue() and copier->failures is 0. */

@@ -2,8 +2,8 @@
  *
  * A backup decides everything from one scan, so its deletion list and its files cannot disagree.
  * The scan keeps a handle of each directory, which can therefore be read after a rename. */
-#ifndef TOYSTORE_FS_BACKUP_TREE_SCAN_H
-#define TOYSTORE_FS_BACKUP_TREE_SCAN_H
+#ifndef TOYSTORE_FS_BACKUP_WRITE_TREE_SCAN_H
+#define TOYSTORE_FS_BACKUP_WRITE_TREE_SCAN_H
 
 #include "backup/write/path_table.h"
 #include "backup/directory_settings.h"

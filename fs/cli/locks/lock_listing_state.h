@@ -1,9 +1,9 @@
 /* Collects the file locks of a cluster for `toystore locks`, in three steps.
  *
- * 1. The lock records say which sessions have locks on which files (records.c).
+ * 1. The lock records say which sessions have locks on which files (lock_record_reader.c).
  * 2. The mounts with those sessions add the locks under their delegations, and the names under
  *    which they know the files (holders.c).
- * 3. Those names are checked against the store, and turned into paths (paths.c).
+ * 3. Those names are checked against the store, and turned into paths (locked_file_paths.c).
  *
  * With --open, the first step instead finds the garbage that open files keep
  * (open_deleted_files.c), and the others add the mounts and the paths.

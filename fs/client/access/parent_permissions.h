@@ -1,10 +1,10 @@
 /* Reads the permissions of the parent directories of a tree that is mirrored, backed up or
- * restored, so that its copy grants no extra access (search_restrictions.h). The functions return 0
- * or a negative errno, and `call` then has the cause. */
+ * restored, so that its copy grants no extra access (unsearchable_parent_dirs.h). The functions
+ * return 0 or a negative errno, and `call` then has the cause. */
 #ifndef TOYSTORE_FS_CLIENT_ACCESS_PARENT_PERMISSIONS_H
 #define TOYSTORE_FS_CLIENT_ACCESS_PARENT_PERMISSIONS_H
 
-#include "client/access/search_restrictions.h"
+#include "client/access/unsearchable_parent_dirs.h"
 #include "client/files/blocking_store_io.h"
 
 /* Updates `barriers` with one directory's permissions: barriers_add() or

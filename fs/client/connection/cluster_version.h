@@ -1,7 +1,7 @@
 /* Checks whether the cluster's active protocol version allows a feature. Functions that fail print
  * the cause and set client->exit_status. */
-#ifndef TOYSTORE_FS_CLIENT_CLUSTER_VERSION_H
-#define TOYSTORE_FS_CLIENT_CLUSTER_VERSION_H
+#ifndef TOYSTORE_FS_CLIENT_CONNECTION_CLUSTER_VERSION_H
+#define TOYSTORE_FS_CLIENT_CONNECTION_CLUSTER_VERSION_H
 
 #include "client/client.h"
 #include "wire/messages.h"

@@ -1,6 +1,6 @@
 /* The private state of a command's connection to a node (remote.h), and its internal functions. */
-#ifndef TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
-#define TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
+#ifndef TOYSTORE_FS_CLIENT_CONNECTION_REMOTE_PRIV_H
+#define TOYSTORE_FS_CLIENT_CONNECTION_REMOTE_PRIV_H
 
 #include "client/connection/remote.h"
 

@@ -10,7 +10,7 @@
 #include "tree/paths.h"
 #include "client/connection/remote.h"
 #include "fs/core/store/backend_snapshot.h"
-#include "vfs/result_copy.h"
+#include "vfs/owned_call_result.h"
 
 /* The longest delay between a mount's change of a directory entry and its update of that
  * directory's times, while the cluster is healthy. */

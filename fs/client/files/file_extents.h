@@ -1,7 +1,7 @@
 /* Blocking access to the extents of a file that is open for reading (vfs/vfs_extents.h). After an
  * error, `reply` has the failed call; it must be zeroed or cleared before. */
-#ifndef TOYSTORE_FS_CLIENT_FILE_EXTENTS_H
-#define TOYSTORE_FS_CLIENT_FILE_EXTENTS_H
+#ifndef TOYSTORE_FS_CLIENT_FILES_FILE_EXTENTS_H
+#define TOYSTORE_FS_CLIENT_FILES_FILE_EXTENTS_H
 
 #include "client/files/blocking_store_io.h"
 #include "vfs/vfs_extents.h"

@@ -1,6 +1,6 @@
 /* Looks up which version a path has in a snapshot, for `toystore history`. */
-#ifndef TOYSTORE_FS_CLIENT_FILE_VERSION_H
-#define TOYSTORE_FS_CLIENT_FILE_VERSION_H
+#ifndef TOYSTORE_FS_CLIENT_FILES_FILE_VERSION_H
+#define TOYSTORE_FS_CLIENT_FILES_FILE_VERSION_H
 
 #include "base/hash.h"
 #include "client/client.h"

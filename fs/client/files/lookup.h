@@ -1,7 +1,7 @@
 /* Blocking lookups of one path through vfs/vfs.h, in the present or in the remote's snapshot,
  * and the one translation of that layer's errors into messages and exit statuses. */
-#ifndef TOYSTORE_FS_CLIENT_LOOKUP_H
-#define TOYSTORE_FS_CLIENT_LOOKUP_H
+#ifndef TOYSTORE_FS_CLIENT_FILES_LOOKUP_H
+#define TOYSTORE_FS_CLIENT_FILES_LOOKUP_H
 
 #include "client/client.h"
 #include "vfs/vfs.h"

@@ -1,6 +1,6 @@
 /* Finds the path that a file has without symbolic links. */
-#ifndef TOYSTORE_FS_CLIENT_REAL_PATH_H
-#define TOYSTORE_FS_CLIENT_REAL_PATH_H
+#ifndef TOYSTORE_FS_CLIENT_FILES_REAL_PATH_H
+#define TOYSTORE_FS_CLIENT_FILES_REAL_PATH_H
 
 #include "client/files/blocking_store_io.h"
 

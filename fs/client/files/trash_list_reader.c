@@ -2,7 +2,7 @@
 #include "client/files/trash_list_reader.h"
 
 #include "fs/core/store/internal_record.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 
 static void reading_on_read(void *arg, int error, const char *why, struct slice value)
 {

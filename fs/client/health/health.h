@@ -1,6 +1,6 @@
 /* Collects the members' reports through the connected node, and judges the cluster's health. */
-#ifndef TOYSTORE_FS_CLIENT_HEALTH_H
-#define TOYSTORE_FS_CLIENT_HEALTH_H
+#ifndef TOYSTORE_FS_CLIENT_HEALTH_HEALTH_H
+#define TOYSTORE_FS_CLIENT_HEALTH_HEALTH_H
 
 #include "client/connection/remote.h"
 #include "verdict/verdict.h"

@@ -1,8 +1,8 @@
 /* loss_record: the cluster's record of losses, as a command reads and changes it
  * (protocol/losses.md#recording-a-loss). It needs only gets and puts, so it works through a node of
  * an earlier release too. */
-#ifndef TOYSTORE_FS_CLIENT_LOSS_RECORD_H
-#define TOYSTORE_FS_CLIENT_LOSS_RECORD_H
+#ifndef TOYSTORE_FS_CLIENT_LOSSES_LOSS_RECORD_H
+#define TOYSTORE_FS_CLIENT_LOSSES_LOSS_RECORD_H
 
 #include "client/connection/remote.h"
 #include "rules/loss_list.h"

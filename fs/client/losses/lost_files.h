@@ -4,8 +4,8 @@
  *
  * That takes positive evidence from the cluster's lists. A file that is unreadable for any other
  * reason, or of which nothing can be found out, still fails the copy. */
-#ifndef TOYSTORE_FS_CLIENT_LOST_FILES_H
-#define TOYSTORE_FS_CLIENT_LOST_FILES_H
+#ifndef TOYSTORE_FS_CLIENT_LOSSES_LOST_FILES_H
+#define TOYSTORE_FS_CLIENT_LOSSES_LOST_FILES_H
 
 #include "client/client.h"
 #include "client/files/blocking_store_io.h"

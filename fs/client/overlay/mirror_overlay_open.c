@@ -2,7 +2,7 @@
 #include "client/client.h"
 #include "client/overlay/mirror_overlay_priv.h"
 
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "client/walks/walk.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>

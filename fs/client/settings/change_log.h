@@ -1,8 +1,8 @@
 /* Has the node add a command's change to the log of administrative changes
  * (protocol/admin-log.md#adding-an-entry). A failure to log neither stops the change nor alters its
  * exit status. */
-#ifndef TOYSTORE_FS_CLIENT_CHANGE_LOG_H
-#define TOYSTORE_FS_CLIENT_CHANGE_LOG_H
+#ifndef TOYSTORE_FS_CLIENT_SETTINGS_CHANGE_LOG_H
+#define TOYSTORE_FS_CLIENT_SETTINGS_CHANGE_LOG_H
 
 #include "client/connection/remote.h"
 #include "rules/admin_change_log.h"

@@ -4,7 +4,7 @@
 #include "client/connection/cluster_version.h"
 #include "fs/core/store/internal_record.h"
 #include "vfs/mirror_snapshot_name.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 
 #include <inttypes.h>
 #include <stdio.h>

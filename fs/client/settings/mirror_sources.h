@@ -1,7 +1,7 @@
 /* The paths of the directories that mirrors send. The names of their snapshots have only a hash of
  * the path, so each has the record .toystore/config/mirror-HASH, from protocol version 8 on. */
-#ifndef TOYSTORE_FS_CLIENT_MIRROR_SOURCES_H
-#define TOYSTORE_FS_CLIENT_MIRROR_SOURCES_H
+#ifndef TOYSTORE_FS_CLIENT_SETTINGS_MIRROR_SOURCES_H
+#define TOYSTORE_FS_CLIENT_SETTINGS_MIRROR_SOURCES_H
 
 #include "client/client.h"
 #include "client/files/blocking_store_io.h"

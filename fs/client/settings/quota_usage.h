@@ -1,6 +1,6 @@
 /* Fetches the usage of a quota from the node that counts it (protocol/quotas.md#the-usage). */
-#ifndef TOYSTORE_FS_CLIENT_QUOTA_USAGE_H
-#define TOYSTORE_FS_CLIENT_QUOTA_USAGE_H
+#ifndef TOYSTORE_FS_CLIENT_SETTINGS_QUOTA_USAGE_H
+#define TOYSTORE_FS_CLIENT_SETTINGS_QUOTA_USAGE_H
 
 #include "client/client.h"
 #include "client/connection/remote.h"

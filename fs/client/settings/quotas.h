@@ -3,8 +3,8 @@
  * the limits.
  *
  * Functions that return false have printed the cause and set client->exit_status. */
-#ifndef TOYSTORE_FS_CLIENT_QUOTAS_H
-#define TOYSTORE_FS_CLIENT_QUOTAS_H
+#ifndef TOYSTORE_FS_CLIENT_SETTINGS_QUOTAS_H
+#define TOYSTORE_FS_CLIENT_SETTINGS_QUOTAS_H
 
 #include "client/client.h"
 #include "wire/messages.h"

@@ -1,7 +1,7 @@
 /* Reads and changes the cluster's history settings (protocol/snapshots.md#settings) from the
  * command line. Functions that fail print the cause and set client->exit_status. */
-#ifndef TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
-#define TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
+#ifndef TOYSTORE_FS_CLIENT_SETTINGS_SNAPSHOT_SETTINGS_H
+#define TOYSTORE_FS_CLIENT_SETTINGS_SNAPSHOT_SETTINGS_H
 
 #include "client/client.h"
 #include "client/settings/change_log.h"

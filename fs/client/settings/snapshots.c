@@ -8,7 +8,7 @@
 #include "client/settings/snapshot_settings.h"
 #include "client/wait_messages.h"
 #include "fs/core/store/report_decode.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 #include "rules/delegation.h"
 #include "tree/trash_snapshot.h"
 

@@ -1,6 +1,6 @@
 /* Lists, takes and holds snapshots (protocol/snapshots.md#definition). */
-#ifndef TOYSTORE_FS_CLIENT_SNAPSHOTS_H
-#define TOYSTORE_FS_CLIENT_SNAPSHOTS_H
+#ifndef TOYSTORE_FS_CLIENT_SETTINGS_SNAPSHOTS_H
+#define TOYSTORE_FS_CLIENT_SETTINGS_SNAPSHOTS_H
 
 #include "client/client.h"
 #include "rules/snapshot_settings_edit.h"

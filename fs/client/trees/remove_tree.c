@@ -18,7 +18,7 @@
 #include "fs/core/store/report_decode.h"
 #include "rules/delegation.h"
 #include "tree/trash_job.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 #include "vfs/vfs_trash.h"
 
 #include <stdio.h>

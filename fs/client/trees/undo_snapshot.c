@@ -4,7 +4,7 @@
 #include "client/settings/snapshot_settings.h"
 #include "client/settings/snapshots.h"
 #include "client/wait_messages.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 #include "tree/trash_snapshot.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* A queue of directories for a search, in bounded memory. A short queue holds the directories
  * themselves. A long one keeps their paths in a temporary file, and looks them up again. */
-#ifndef TOYSTORE_FS_CLIENT_DIRECTORY_QUEUE_H
-#define TOYSTORE_FS_CLIENT_DIRECTORY_QUEUE_H
+#ifndef TOYSTORE_FS_CLIENT_WALKS_DIRECTORY_QUEUE_H
+#define TOYSTORE_FS_CLIENT_WALKS_DIRECTORY_QUEUE_H
 
 #include "base/fifo.h"
 #include "client/files/blocking_store_io.h"

@@ -1,8 +1,8 @@
 /* Visits the object versions of the keys below a directory, with blocking calls. Versions are
  * outside the tree, so a command that must cover all data of a directory needs this beside a scan.
  */
-#ifndef TOYSTORE_FS_CLIENT_VERSION_WALK_H
-#define TOYSTORE_FS_CLIENT_VERSION_WALK_H
+#ifndef TOYSTORE_FS_CLIENT_WALKS_VERSION_WALK_H
+#define TOYSTORE_FS_CLIENT_WALKS_VERSION_WALK_H
 
 #include "client/files/blocking_store_io.h"
 #include "vfs/versions/repair_helpers.h"

@@ -9,8 +9,8 @@
  *
  * The caller may make other calls between the steps. If `io` has an overlay, the walk applies it,
  * and must start at the overlay's top. Its nodes may then belong to several vfs; see vfs_of(). */
-#ifndef TOYSTORE_FS_CLIENT_WALK_H
-#define TOYSTORE_FS_CLIENT_WALK_H
+#ifndef TOYSTORE_FS_CLIENT_WALKS_WALK_H
+#define TOYSTORE_FS_CLIENT_WALKS_WALK_H
 
 #include "client/files/blocking_store_io.h"
 #include "tree/walker.h"

@@ -55,7 +55,7 @@ static bool takes_too_much_space(const struct fs *fs, const struct extent_map *m
            allocated_bytes(map) > limit_of(map);
 }
 
-/* Returns the least score (wire/file_pages.h) of a leaf whose extents are merged. */
+/* Returns the least score (wire/extent_page_format.h) of a leaf whose extents are merged. */
 static uint64_t score_to_merge(const struct fs *fs, const struct extent_map *map)
 {
     size_t many = fs_threshold(fs->config.thresholds.many_extents, MANY_EXTENTS);

@@ -10,7 +10,7 @@
 
 #include "fs/core/chunks/extents.h"
 
-#include "wire/file_pages.h"
+#include "wire/extent_page_format.h"
 
 struct fs;
 struct page_cache;

@@ -8,7 +8,7 @@
  *              names it has; bit 30: that may be wrong
  *     extents  u64 offset, u32 size, u32 start, 12+8 chunk, u32 chunk size, u64 checksum; a chunk
  *              of zeroes means the patch bytes, and `start` counts from their beginning
- *     pages    see wire/file_pages.h
+ *     pages    see wire/extent_page_format.h
  *     patch bytes, the last of which may be the
  *     tail     u64 stored bytes, extended attributes (store/xattr_list.h), u32 size of the tail
  *

@@ -1,5 +1,5 @@
-/* page_tree: a copy-on-write B-tree of immutable pages (wire/file_pages.h). The root is in memory,
- * and belongs in the file record. All other pages are read through the file's page cache.
+/* page_tree: a copy-on-write B-tree of immutable pages (wire/extent_page_format.h). The root is in
+ * memory, and belongs in the file record. All other pages are read through the file's page cache.
  *
  * Both trees of a file are sorted by a key in the form of an op id: the name of a chunk, or a file
  * offset as the sequence. */

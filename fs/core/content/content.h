@@ -42,7 +42,7 @@ struct contents {
 };
 
 /* The threads whose changes are in the log. A process that releases a lock publishes the files that
- * its threads have changed (locks/coherence.c). */
+ * its threads have changed (locks/cache_coherence.c). */
 enum { CHANGERS_MAX = 8 };
 struct changers {
     uint32_t threads[CHANGERS_MAX];

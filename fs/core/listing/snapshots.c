@@ -5,7 +5,7 @@
 #include "fs/core/listing/snapshots.h"
 #include "fs/core/listing/control_directory.h"
 #include "fs/core/store/report_decode.h"
-#include "fs/core/store/snapshot.h"
+#include "fs/core/store/snapshot_requests.h"
 
 #include <stdlib.h>
 

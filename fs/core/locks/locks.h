@@ -33,7 +33,7 @@ struct locks {
      * (LOCKS_PARKED) */
     struct toystore_op placeholder;
     struct list files;  /* files that are locked, or were recently */
-    struct map peers;   /* mounts found in lock records, by session (session_state.c) */
+    struct map peers;   /* mounts found in lock records, by session (holder_liveness.c) */
     struct inode *turn; /* dummy inode of the cluster-wide rename lock (rename/global_lock.c) */
     uint64_t turns;
 };
@@ -52,7 +52,7 @@ bool locks_defer_writeback(struct inode *inode, const struct fs_lock *lock);
 void locks_end(struct fs *fs);
 void locks_free(struct fs *fs);
 
-/* ---- locks/coherence.c: revalidate on lock, publish on unlock ---- */
+/* ---- locks/cache_coherence.c: revalidate on lock, publish on unlock ---- */
 
 /* Returns the id of the thread's process; 0 if it is unknown. */
 uint32_t lock_process_of(const struct fs *fs, uint32_t thread);
@@ -70,7 +70,7 @@ void lock_flush_deferred(struct inode *inode, const uint32_t *processes, size_t 
 void lock_revalidate(struct inode *inode, bool current, uint32_t pid,
                      void (*done)(void *arg, int error), void *arg);
 
-/* ---- locks/session_state.c ---- */
+/* ---- locks/holder_liveness.c ---- */
 enum session_state { SESSION_UNKNOWN, SESSION_LIVE, SESSION_ENDED };
 /* Returns the state of another mount's session. SESSION_UNKNOWN means that a query is in flight;
  * locks_on_session_state() is called when it completes. */

@@ -3,5 +3,5 @@ fs_names += [
   'core/quotas/quota_list.c',
   'core/quotas/quota_reports.c',
   'core/quotas/quotas.c',
-  'core/quotas/tree_moves.c',
+  'core/quotas/rename_across_quotas.c',
 ]

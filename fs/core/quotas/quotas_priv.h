@@ -40,7 +40,7 @@ struct quotas {
      * outdated. For other changes, `unlisted_us` keeps only the time. */
     struct map unlisted;
     uint64_t unlisted_us;
-    /* number of moved trees whose measurement a rename waits for (tree_moves.c) */
+    /* number of moved trees whose measurement a rename waits for (rename_across_quotas.c) */
     unsigned measuring;
     struct waitq measured;
     uint64_t timer;

@@ -10,7 +10,7 @@
 #include "fs/core/entries/bucket_removal_check.h"
 #include "fs/core/entries/bucket_rename_tracking.h"
 #include "fs/core/entries/rmdir_empty_check.h"
-#include "fs/core/entries/rename_committed.h"
+#include "fs/core/entries/committed_rename_cache.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/entries/trash.h"
 #include "fs/core/inodes/snapshot_exclusion.h"

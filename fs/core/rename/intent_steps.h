@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_CORE_RENAME_INTENT_STEPS_H
 
 #include "fs/core/chunks/firm.h"
-#include "fs/core/entries/rename_committed.h"
+#include "fs/core/entries/committed_rename_cache.h"
 #include "fs/core/rename/rename.h"
 
 /* One of the two names of a committed rename, until its intent record is replaced. */

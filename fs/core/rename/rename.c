@@ -4,7 +4,7 @@
  *   2. Exchanges and directories go to rename/directory.c, and files to rename/file.c.
  *   3. A sibling (store/siblings.h) can only be renamed to its base name, in one put. */
 #include "fs/core/chunks/firm.h"
-#include "fs/core/entries/rename_committed.h"
+#include "fs/core/entries/committed_rename_cache.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/inodes/snapshot_exclusion.h"
 #include "fs/core/inodes/trash_check.h"

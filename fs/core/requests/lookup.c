@@ -1,6 +1,6 @@
 /* lookup: LOOKUP, which resolves a name to an inode, and FORGET, which drops the kernel's
  * references to an inode. */
-#include "fs/core/entries/rename_committed.h"
+#include "fs/core/entries/committed_rename_cache.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/inodes/trash_check.h"
 #include "fs/core/listing/conflicts.h"

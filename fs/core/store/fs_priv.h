@@ -55,7 +55,7 @@ enum {
 enum {
     FLAG_CLOSING = TOYSTORE_FLAG_CLOSING,
     /* The creator of this entry reports success only after it has found the directory intact
-     * (vfs/vfs_install.c). It holds while ctime equals atime; any later change ends it. */
+     * (vfs/vfs_atomic_install.c). It holds while ctime equals atime; any later change ends it. */
     FLAG_INSTALLED = 1 << 8,
     /* A directory, which has no content version, has been renamed (entries/stale_dir_name.h). */
     FLAG_RENAMED = 1 << 9

@@ -11,7 +11,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_LOCKED_BUCKETS_H
 
 #include "base/map.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 struct comparison;
 

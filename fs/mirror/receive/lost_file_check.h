@@ -9,7 +9,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_LOST_FILE_CHECK_H
 
 #include "base/buf.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 enum suspicion { SUSPECT_NOTHING, SUSPECT_PATHS, SUSPECT_EVERYTHING };
 

@@ -10,7 +10,7 @@
 
 #include "client/overlay/mirror_state_names.h"
 #include "mirror/format/plan.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 #define STAGING_MARK_PREFIX "plan-"
 

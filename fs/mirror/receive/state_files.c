@@ -2,8 +2,8 @@
 #include "mirror/receive/state_files.h"
 
 #include "mirror/receive/receiver_lock.h"
-#include "mirror/tree_access.h"
-#include "vfs/vfs_install.h"
+#include "mirror/open_scanned_trees.h"
+#include "vfs/vfs_atomic_install.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

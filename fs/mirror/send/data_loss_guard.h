@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_DATA_LOSS_GUARD_H
 #define TOYSTORE_FS_MIRROR_SEND_DATA_LOSS_GUARD_H
 
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 /* Releases the snapshot `new` and exits if sending it could delete the copies of lost files
  * (backup_mirror_loss_guard.h). `theirs` is the receiver's tree, and `old` is the source's snapshot

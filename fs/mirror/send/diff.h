@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MIRROR_SEND_DIFF_H
 
 #include "mirror/format/plan.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 struct diff {
     struct plan_items items; /* how the receiver obtains each entry of the new tree */

@@ -11,7 +11,7 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_LOST_FILE_RETENTION_H
 #define TOYSTORE_FS_MIRROR_SEND_LOST_FILE_RETENTION_H
 
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 /* Rebuilds new->tree with the receiver's copy in place of each lost entry, which it prints. Returns
  * true if anything is lost. `theirs` is the receiver's tree, and `old` the source's snapshot of

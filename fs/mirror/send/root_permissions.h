@@ -1,10 +1,10 @@
 /* Restricts (narrows) the permissions sent for the mirrored directory to the users whom its parents
- * let in (client/access/search_restrictions.h). The sender does that, so it works with any
+ * let in (client/access/unsearchable_parent_dirs.h). The sender does that, so it works with any
  * receiver. */
 #ifndef TOYSTORE_FS_MIRROR_SEND_ROOT_PERMISSIONS_H
 #define TOYSTORE_FS_MIRROR_SEND_ROOT_PERMISSIONS_H
 
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 /* The restricted permissions of the mirrored directory. Starts zeroed. */
 struct top_access {

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_MIRROR_SEND_SEND_BUCKETS_H
 
 #include "mirror/peer_connection.h"
-#include "mirror/tree_access.h"
+#include "mirror/open_scanned_trees.h"
 
 /* The S3 buckets of the snapshot that is being sent. The caller sets the first three fields. */
 struct sent_buckets {

@@ -3,10 +3,10 @@
 #include "mount/fuse/dentry_cache_callbacks.h"
 #include "fs/core/inodes/inode.h"
 #include "mount/fuse/dentry_cache.h"
-#include "mount/notify/notify.h"
+#include "mount/notify/inotify_for_remote_changes.h"
 #include "mount/proc.h"
 
-#include "io/lease_hook.h"
+#include "io/lease_recall_callback.h"
 #include "embed/node_thread.h"
 
 #include <unistd.h>

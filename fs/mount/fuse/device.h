@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MOUNT_FUSE_DEVICE_H
 
 #include "base/blob.h"
-#include "embed/node_offload.h"
+#include "embed/worker_thread_access.h"
 
 #include <pthread.h>
 #include <sys/uio.h>

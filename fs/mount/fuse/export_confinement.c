@@ -3,7 +3,7 @@
 
 #include "fs/core/confine/export_confinement.h"
 #include "mount/calling_process.h"
-#include "mount/notify/notify.h"
+#include "mount/notify/inotify_for_remote_changes.h"
 #include "mount/notify/remote_change_replay.h"
 #include "mount/mounted_snapshot.h"
 #include "mount/snapshot_request_routing.h"

@@ -9,13 +9,13 @@
 #include "mount/mount_table.h"
 #include "mount/mount_namespace.h"
 #include "mount/open_files.h"
-#include "mount/notify/notify.h"
+#include "mount/notify/inotify_for_remote_changes.h"
 #include "mount/meminfo.h"
 #include "mount/point.h"
 #include "mount/snapshot_request_routing.h"
 #include "mount/syscalls.h"
 #include "mount/notify/replay_fuse_handlers.h"
-#include "embed/backend_node.h"
+#include "embed/embedded_store_backend.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -9,7 +9,7 @@
 #include "fs/core/handover/handover.h"
 #include "mount/fuse/dentry_cache.h"
 #include "mount/fuse/process_handover_messages.h"
-#include "mount/notify/notify.h"
+#include "mount/notify/inotify_for_remote_changes.h"
 #include "mount/snapshot_request_routing.h"
 #include "mount/watchdog.h"
 

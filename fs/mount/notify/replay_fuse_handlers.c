@@ -5,7 +5,7 @@
  * (notify_allow_caching()), so other processes never see the old state. */
 #include "mount/notify/replay_fuse_handlers.h"
 #include "mount/fuse/request.h"
-#include "mount/notify/notify.h"
+#include "mount/notify/inotify_for_remote_changes.h"
 #include "mount/notify/remote_change_replay.h"
 
 /* Fake nodes stand for files that the kernel has forgotten or never knew. The lowest bits hold the

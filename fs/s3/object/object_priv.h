@@ -5,7 +5,7 @@
 #include "base/state_table.h"
 #include "s3/object/object.h"
 #include "s3/object/stored_checksum.h"
-#include "vfs/vfs_install.h"
+#include "vfs/vfs_atomic_install.h"
 
 enum {
     S3_READ_SIZE = 1024 * 1024,

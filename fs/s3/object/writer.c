@@ -1,4 +1,4 @@
-/* Stores an object: a staged file is installed under the key (vfs/vfs_install.h).
+/* Stores an object: a staged file is installed under the key (vfs/vfs_atomic_install.h).
  *
  * With conditions, the key is inspected first, and the installation is tied to the version that was
  * found. If another client is faster, the conditions are evaluated again for the new version. */

@@ -118,7 +118,7 @@ void versioning_end_try(struct versioning *op, int outcome);
  * took effect. A second such failure ends the versions_change(). */
 void versioning_doubt(struct versioning *op, int error);
 
-/* ---- change_files.c ---- */
+/* ---- change_object_files.c ---- */
 void versioning_place(struct versioning *op);
 void versioning_clone(struct versioning *op);
 void versioning_swap(struct versioning *op);
@@ -132,7 +132,7 @@ void clone_close(struct clone *clone);
 struct vfs_placement versioning_placement(struct versioning *op, struct vfs_attributes attributes,
                                           const struct object_version *version);
 
-/* ---- change_imports.c; the functions do nothing for a change without `imports` ---- */
+/* ---- import_many_versions.c; the functions do nothing for a change without `imports` ---- */
 void versioning_fill(struct versioning *op);
 /* Gives each imported S3 version its size and an unused identity, for version_plan_make(). */
 void imports_prepare_plan(struct versioning *op);
@@ -150,7 +150,7 @@ void imports_trash_unlisted(struct versioning *op);
 void versioning_label(struct versioning *op);
 void versioning_unlabel(struct versioning *op);
 
-/* ---- change_list.c ---- */
+/* ---- change_version_list.c ---- */
 /* Stores the S3 object's version list by compare-and-swap. `done` gets VFS_AGAIN on a conflict. */
 void versioning_write_list(struct versioning *op, key_step_fn *done);
 void versioning_sweep(struct versioning *op);

@@ -32,7 +32,7 @@ struct check_retry {
     uint64_t until_us;
 };
 
-/* ---- snapshot_visibility.c ---- */
+/* ---- key_version_per_snapshot.c ---- */
 
 struct snapshot_views {
     /* Copy of the snapshot settings, with only the snapshots that can no longer change (sealed). */
@@ -224,7 +224,7 @@ void check_names_begin(struct check *check, struct slice after);
 /* Reads directory entries until it has to wait. Returns true once all have been read. */
 bool check_names_continue(struct core *core, struct check *check);
 
-/* ---- extents.c: the chunks and pages that the versions of one file need ---- */
+/* ---- chunks_needed_by_file.c: the chunks and pages that the versions of one file need ---- */
 
 struct file_version {
     struct op_id op;
@@ -460,7 +460,8 @@ enum sorter_id {
     SORTER_CHUNKS,           /* the current file's chunks, with the views that need each */
     SORTER_PAGES,      /* the current file's pages read so far, with the views that need each */
     SORTER_PAGE_ROWS,  /* index rows of the current file's unread pages */
-    SORTER_LOWER_ROWS, /* index rows of unread pages on lower tree levels; see extents.c */
+    SORTER_LOWER_ROWS, /* index rows of unread pages on lower tree levels; see
+                          chunks_needed_by_file.c */
     SORTER_SUSPECTS,
     SORTER_SUSPECT_FILES, /* files with problems, by FILEID: whether a chunk is unreferenced */
     SORTERS

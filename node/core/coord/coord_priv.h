@@ -46,11 +46,11 @@ struct coord {
     struct quota_relay *quota_relay; /* usage/quota_change_reports.c */
     struct quota_gathers *quota_gathers; /* usage/quota_gather.c */
     struct sent_value *sent_values; /* put/delta_base_cache.c */
-    struct relays *relays;          /* relay/relay_priv.h */
+    struct relays *relays;          /* relay/chunk_relay_priv.h */
     struct {
         struct pool all;
         struct map expected; /* struct expected_transfer -> the first that waits for it */
-    } relay_serves;          /* relay/relay_serve.c */
+    } relay_serves;          /* relay/chunk_relay_serve.c */
     struct {
         struct buf parked; /* struct rpc_request; not empty while a measurement runs */
         uint64_t valid_until_us;

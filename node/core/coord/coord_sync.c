@@ -18,7 +18,7 @@
  * Enters from: ask.c. Leaves to: coord_get.c, coord_sync_repair.c, SYNC (replica_transfer.c). */
 #include "core/coord/coord_sync_priv.h"
 #include "core/coord/get/coord_get.h"
-#include "core/coord/relay/relay.h"
+#include "core/coord/relay/chunk_relay.h"
 #include "core/coord/witness_failover.h"
 #include "core/members/members.h"
 #include "core/view/view.h"

@@ -3,7 +3,7 @@
 
 #include "core/members/members.h"
 #include "core/replica/hint.h"
-#include "core/rpc/transfer.h"
+#include "core/rpc/record_transfer.h"
 
 #include <limits.h>
 

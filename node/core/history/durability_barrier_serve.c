@@ -2,7 +2,8 @@
  * (protocol/snapshot-durability.md#the-barrier).
  *
  * A flush fsyncs the bodies and then the store. It succeeds only if the node is *intact* before and
- * after that: it still has every write that it has acknowledged. Verifying is in journal_verify.c.
+ * after that: it still has every write that it has acknowledged. Verifying is in
+ * snapshot_durability_check.c.
  */
 #include "core/history/history_priv.h"
 #include "core/replica/tree.h"

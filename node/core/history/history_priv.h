@@ -7,7 +7,7 @@
 #include "core/history/snapshot_audit.h"
 #include "core/history/history.h"
 #include "core/history/snapshot_delay_cause.h"
-#include "core/history/journal_verify.h"
+#include "core/history/snapshot_durability_check.h"
 #include "core/members/protocol_version.h"
 #include "rules/snapshot_settings_edit.h"
 

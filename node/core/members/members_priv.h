@@ -55,7 +55,7 @@ struct member_entry {
         uint64_t took_us, took_until_us; /* of its recent chunks; forgotten at that time */
         uint64_t avoided_until_us;
         uint64_t turn; /* when it was last chosen, as a count of choices */
-    } relay;           /* coord/relay/relay_choice.c */
+    } relay;           /* coord/relay/chunk_relay_choice.c */
     struct spoken spoken; /* negotiate.c */
 
     /* rollback_detection.c */

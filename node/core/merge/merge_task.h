@@ -1,8 +1,8 @@
 /* merge_task: the interface between the queue of merge tasks (merge_tasks.h) and their
  * implementations. One task runs at a time, and has one request in progress. The *loser* is the
  * version that the merge has replaced. */
-#ifndef TOYSTORE_CORE_REPORT_MERGE_TASK_H
-#define TOYSTORE_CORE_REPORT_MERGE_TASK_H
+#ifndef TOYSTORE_CORE_MERGE_MERGE_TASK_H
+#define TOYSTORE_CORE_MERGE_MERGE_TASK_H
 
 #include "core/ask/ask.h"
 #include "core/state/operation.h"

@@ -5,8 +5,8 @@
  * before it replaces a version, and the node carries the tasks out by ordinary requests once it
  * serves again. A task can be repeated, and is deleted when it is done. A task that cannot be done
  * is recorded as a data loss. */
-#ifndef TOYSTORE_CORE_REPORT_MERGE_TASKS_H
-#define TOYSTORE_CORE_REPORT_MERGE_TASKS_H
+#ifndef TOYSTORE_CORE_MERGE_MERGE_TASKS_H
+#define TOYSTORE_CORE_MERGE_MERGE_TASKS_H
 
 #include "core/state/state.h"
 

@@ -7,7 +7,7 @@
 #include "core/repair/entropy.h"
 #include "core/view/view.h"
 #include "rules/hidden_bucket_dirs.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #include "core/replica/retained_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/sync.h"
-#include "core/rpc/transfer.h"
+#include "core/rpc/record_transfer.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"

@@ -1,18 +1,18 @@
 /* listing_index: a replica's index of the names in each directory
- * (protocol/listings.md#the-listing-index). rules/listing_rows.h has its rows. listing_write.c
- * writes them with the record, listing_read.c reads a page, and listing_build.c completes the index
- * for the records of earlier releases. */
+ * (protocol/listings.md#the-listing-index). rules/listing_index_rows.h has its rows.
+ * listing_write.c writes them with the record, listing_read.c reads a page, and listing_build.c
+ * completes the index for the records of earlier releases. */
 #ifndef TOYSTORE_CORE_LISTING_INDEX_H
 #define TOYSTORE_CORE_LISTING_INDEX_H
 
 #include "core/state/state.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 /* The order and contents of a directory listing. These values are sent in requests. */
 enum listing_view {
     LISTING_WITH_DELETED,     /* in cookie order, with all tombstones */
     LISTING_MAY_OMIT_DELETED, /* in cookie order; omits tombstones if the page would have many */
-    LISTING_BY_POSITION       /* sorted by position (rules/listing_rows.h), without tombstones */
+    LISTING_BY_POSITION /* sorted by position (rules/listing_index_rows.h), without tombstones */
 };
 
 struct listing_query {

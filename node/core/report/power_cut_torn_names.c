@@ -1,7 +1,7 @@
 /* power_cut_torn_names: see power_cut_torn_names.h. */
 #include "core/report/power_cut_torn_names.h"
 
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 #include "rules/torn_files.h"
 
 enum { PAGE_KEYS = 1000, CANDIDATES_MAX = 1 << 20 };

@@ -4,7 +4,8 @@
  *   ROW_MISSING, key                   -> nothing; for missing and bad bodies
  *   ROW_LOCATION, disk, pack, offset   -> state (1), size (4), key
  *
- * The first kind is the truth, and the others follow from it. disk_pack_rows.c has the other rows.
+ * The first kind is the truth, and the others follow from it. disk_and_pack_catalog.c has the other
+ * rows.
  */
 #include <stdlib.h>
 

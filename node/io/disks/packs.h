@@ -106,7 +106,7 @@ bool place_decode(struct slice value, struct place *ret);
 bool location_decode(struct scan_pair row, struct place *ret_place, struct slice *ret_key);
 int missing_page(struct packs *packs, struct slice after, struct index_page *page);
 
-/* ---- disk_pack_rows.c ---- */
+/* ---- disk_and_pack_catalog.c ---- */
 
 enum index_row {
     ROW_PLACE = 0x10,
@@ -251,7 +251,7 @@ int skim_begin(struct pack *pack, uint32_t offset,
  * read_begin(). */
 void confirm_begin(struct request *request, struct disk *disk);
 
-/* ---- packs_revalidate.c ---- */
+/* ---- packs_external_change_check.c ---- */
 
 /* Marks the pack's file as possibly changed, and schedules reading it back. Until then its bodies
  * are confirmed only by reading them. */

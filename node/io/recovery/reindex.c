@@ -5,7 +5,7 @@
 #include <sys/random.h>
 
 #include "rules/key.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 #include "core/replica/tree.h"
 #include "io/store/stores.h"
 #include "wire/record.h"

@@ -14,7 +14,7 @@
 #include "core/replica/tree.h"
 #include "io/store/stores.h"
 #include "rules/key.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 enum { BUCKETS = 1 << 18, PAGE_ROWS = 1024, CURSOR_SIZE_MAX = 8192 };
 

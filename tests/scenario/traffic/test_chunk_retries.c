@@ -2,7 +2,7 @@
 #include "../cluster.h"
 
 #include "base/bulk_buffer.h"
-#include "core/coord/put/store_payload.h"
+#include "core/coord/put/chunk_replica_requests.h"
 #include "rules/chunk.h"
 
 enum { CHUNK_SIZE = 100000 };

@@ -2,8 +2,8 @@
 #include "../witness/witnessed.h"
 
 #include "../rule.h"
-#include "core/coord/relay/relay.h"
-#include "core/rpc/transfer.h"
+#include "core/coord/relay/chunk_relay.h"
+#include "core/rpc/record_transfer.h"
 
 enum { C = 2, LARGE = 256 << 10, PATIENCE_MS = 800 /* before the first measurement */ };
 

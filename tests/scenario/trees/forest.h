@@ -6,7 +6,7 @@
 
 #include "base/scratch_file.h"
 #include "io/temporary_file.h"
-#include "vfs/result_copy.h"
+#include "vfs/owned_call_result.h"
 
 #include <stdio.h>
 

@@ -7,7 +7,7 @@
 
 #include "base/hash.h"
 #include "io/store/store_rocksdb.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 struct search {
     struct slice name;

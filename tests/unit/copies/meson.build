@@ -1,6 +1,6 @@
 # The pure rules that mirrors, backups and restores share.
 foreach name, sources : {
-  'barrier': files('../../../fs/client/access/search_restrictions.c'),
+  'barrier': files('../../../fs/client/access/unsearchable_parent_dirs.c'),
   'lost_parts': [],
   'reap_window': [],
   'loss_match': files('../../../fs/client/losses/lost_or_deleted_paths.c')}

@@ -1,6 +1,6 @@
 /* Barriers, against a model of the permission check of Linux, for every user and set of groups. */
 #include "base/prng.h"
-#include "client/access/search_restrictions.h"
+#include "client/access/unsearchable_parent_dirs.h"
 #include "fs/core/store/acl.h"
 
 #include <setjmp.h>

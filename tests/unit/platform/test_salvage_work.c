@@ -17,7 +17,7 @@
 #include "io/recovery/reindex.h"
 #include "io/recovery/salvage.h"
 #include "rules/key.h"
-#include "rules/listing_rows.h"
+#include "rules/listing_index_rows.h"
 
 enum { KEYS = 2000, VALUE_SIZE = 500, KILLED = 9, BLOCK_KEYS_MAX = 12 };
 

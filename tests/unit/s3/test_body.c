@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/bulk_buffer.h"
-#include "embed/node_offload.h"
+#include "embed/worker_thread_access.h"
 #include "s3/request_state.h"
 
 #include "replay.h"

@@ -15,7 +15,7 @@
  * the head, and the other nodes are dead, the read fails at once: the chunk had a single body.
  *
  * In the masks of the quorum_call, `good` means that the replica has nothing for the key. */
-#include "core/coord/get/fetch_decode.h"
+#include "core/coord/get/chunk_decoding.h"
 #include "core/coord/get/replica_read_load.h"
 #include "core/coord/quorum_call.h"
 #include "core/coord/witness_failover.h"

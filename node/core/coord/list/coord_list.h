@@ -1,6 +1,6 @@
 /* coord_list: one listing of a directory (protocol/listings.md#the-listing-index), shared by
  * coord_list.c (asking a covering set), coord_list_merge.c (what their entries say together) and
- * coord_list_resolve.c (gets for the names in doubt). */
+ * listing_conflict_resolution.c (gets for the names in doubt). */
 #ifndef TOYSTORE_CORE_COORD_LIST_H
 #define TOYSTORE_CORE_COORD_LIST_H
 

@@ -3,7 +3,7 @@
  * siblings, or if a tombstone for it may have been omitted
  * (protocol/listings.md#omitted-tombstones).
  *
- * Enters from: coord_list.c. Leaves to: coord_list_resolve.c. */
+ * Enters from: coord_list.c. Leaves to: listing_conflict_resolution.c. */
 #include "core/coord/list/coord_list.h"
 #include "base/hash.h"
 #include "core/lease/dir_cache.h"

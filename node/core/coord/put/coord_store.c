@@ -8,12 +8,13 @@
  * A witness has no body of a file chunk, so it counts only in place of data replicas that are down
  * (witness_failover.h). Those get their hints with the acknowledgement, even if they may yet reply.
  *
- * A client sends a large chunk through one replica (relay/relay.h), and still gets every reply. */
+ * A client sends a large chunk through one replica (relay/chunk_relay.h), and still gets every
+ * reply. */
 #include "base/bulk_buffer.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/put/delta_base_cache.h"
-#include "core/coord/put/store_payload.h"
-#include "core/coord/relay/relay.h"
+#include "core/coord/put/chunk_replica_requests.h"
+#include "core/coord/relay/chunk_relay.h"
 #include "core/coord/witness_failover.h"
 #include "core/retire/clean_session_end.h"
 #include "core/retire/retire.h"
