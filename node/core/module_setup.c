@@ -185,7 +185,7 @@ struct core *core_new(const struct core_config *config)
     core->forks = forks_new();
     core->displaced = displaced_new();
     core->merge_tasks = merge_tasks_new();
-    core->levels = negotiate_new();
+    core->negotiation = negotiate_new();
     core->holders = holders_new();
     core->swim = swim_new(core);
     core->grants = grants_new();
@@ -273,7 +273,7 @@ void core_free(struct core *core)
     grants_free(core->grants);
     swim_free(core->swim);
     holders_free(core->holders);
-    negotiate_free(core->levels);
+    negotiate_free(core->negotiation);
     lineage_free(core->lineage);
     forks_free(core->forks);
     displaced_free(core->displaced);

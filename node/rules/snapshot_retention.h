@@ -74,7 +74,8 @@ struct snapshot_span {
 
 /* Adds a snapshot time, unless the plan has it already. The plan must have room. */
 void retention_insert(struct retention *plan, uint64_t at_us, bool complete);
-/* Like retention_insert(), for a snapshot that also has the files that automatic ones omit. */
+/* Adds the time of a complete snapshot to the plan. Such a snapshot also keeps the files of
+ * directories that are excluded from automatic snapshots. */
 void retention_add(struct retention *plan, uint64_t at_us);
 /* Returns true if the plan keeps no old versions, so that puts need no snapshot timestamp. */
 bool retention_is_off(const struct retention *plan);

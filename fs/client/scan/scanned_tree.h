@@ -114,7 +114,8 @@ int scanned_tree_try(struct scanned_tree *scanned, struct reply *reply);
  * `tree`, which is scanned->tree or another tree of scanned->directory. */
 void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                        uint32_t entry);
-/* Like scanned_tree_wait(), and then clears the reply. */
+/* Waits for a vfs call and clears its reply. A failure ends the process, as in
+ * scanned_tree_wait(). */
 void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                          uint32_t entry);
 /* If a call on `path` has failed because the cluster does not answer, prints that and exits. */

@@ -13,9 +13,10 @@
 
 #include "mirror/open_scanned_trees.h"
 
-/* Rebuilds new->tree with the receiver's copy in place of each lost entry, which it prints. Returns
- * true if anything is lost. `theirs` is the receiver's tree, and `old` the source's snapshot of
- * that, valid only if `has_base`. The empty map `kept` gets each such entry's copy in `theirs`. */
+/* Keeps a mirror from deleting its copies of files whose data the source has lost: puts the
+ * receiver's entries, from `theirs`, in their place in new->tree, and prints the paths. Returns
+ * true if any file is lost. `old` is the source's snapshot of the last run, valid only if
+ * `has_base`. The empty map `kept` gets the entry in `theirs` for each of those files. */
 bool send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
                      struct scanned_tree *new, struct entry_map *kept);
 

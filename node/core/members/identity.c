@@ -1,4 +1,4 @@
-/* identity: which member this data directory is (protocol/rollbacks.md#detecting-a-rollback):
+/* identity: which member this data directory is (protocol/versions.md#older-processes):
  * "identity" of TOYSTORE_META.
  *
  * Its format number is the lowest protocol version that this node lets in: what has been stored

@@ -174,7 +174,7 @@ struct core {
     struct forks *forks;
     struct displaced *displaced;
     struct merge_tasks *merge_tasks;
-    struct negotiation *levels;
+    struct negotiation *negotiation;
     struct holders *holders;
     struct grants *grants;
     struct key_cache *memory;

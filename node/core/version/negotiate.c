@@ -33,28 +33,29 @@ struct negotiation *negotiate_new(void)
     return base_alloc(sizeof(struct negotiation));
 }
 
-void negotiate_free(struct negotiation *levels)
+void negotiate_free(struct negotiation *negotiation)
 {
-    free(levels->hold_file);
-    free(levels);
+    free(negotiation->hold_file);
+    free(negotiation);
 }
 
 void negotiate_hold(struct core *core, uint32_t version)
 {
-    core->levels->held = version;
+    core->negotiation->held = version;
 }
 
 void negotiate_set_hold_file(struct core *core, const char *description)
 {
     assert(core->config.storing);
-    free(core->levels->hold_file);
-    core->levels->hold_file = description[0] != '\0' ? base_string(slice_str(description)) : NULL;
+    free(core->negotiation->hold_file);
+    core->negotiation->hold_file =
+        description[0] != '\0' ? base_string(slice_str(description)) : NULL;
 }
 
 /* Returns the highest version to which this member would agree without a hold file. */
 static uint32_t unheld_version(const struct core *core)
 {
-    uint32_t held = core->levels->held, speaks = core->protocol.speaks;
+    uint32_t held = core->negotiation->held, speaks = core->protocol.speaks;
     return held != 0 && held < speaks ? held : speaks;
 }
 
@@ -74,7 +75,7 @@ static uint32_t irreversible_version(const struct core *core)
 /* Returns the highest version to which this member agrees now. */
 static uint32_t offered_version(const struct core *core)
 {
-    return core->levels->hold_file != NULL
+    return core->negotiation->hold_file != NULL
                ? (uint32_t)min_u64(unheld_version(core), irreversible_version(core))
                : unheld_version(core);
 }
@@ -155,7 +156,7 @@ static bool has_settled(const struct core *core)
 {
     /* A witness cannot join, and so is not ready, before the version that it needs is active. */
     bool takes_part = core->ready || core->config.witness;
-    return takes_part && view_newest(core) != NULL && core->now_us >= core->levels->settled_us;
+    return takes_part && view_newest(core) != NULL && core->now_us >= core->negotiation->settled_us;
 }
 
 const char *negotiate_finish(struct core *core)
@@ -177,7 +178,7 @@ const char *negotiate_finish(struct core *core)
 
 static void round_finish(struct core *core)
 {
-    struct negotiation *levels = core->levels;
+    struct negotiation *negotiation = core->negotiation;
     uint32_t speak, let_in;
     if (!has_settled(core) || !lowest_versions(core, &speak, &let_in))
         return;
@@ -188,9 +189,9 @@ static void round_finish(struct core *core)
         return;
     }
     rpc_let_in(core, speak);
-    levels->announces = rpc_agreed(core, (uint32_t)min_u64(let_in, rpc_lets_in(core)));
-    if (levels->announces)
-        timer_set_after_ms(core, &levels->round_on_timer, ANNOUNCE_MS, round_on_timer);
+    negotiation->announces = rpc_agreed(core, (uint32_t)min_u64(let_in, rpc_lets_in(core)));
+    if (negotiation->announces)
+        timer_set_after_ms(core, &negotiation->round_on_timer, ANNOUNCE_MS, round_on_timer);
 }
 
 /* ---- polling ---- */
@@ -229,7 +230,7 @@ static void request_version_3(struct core *core, node_id id, const struct spoken
 static void round_on_reply(struct core *core, uint64_t id, uint64_t index,
                            const struct rpc_answer *answer)
 {
-    struct negotiation *levels = core->levels;
+    struct negotiation *negotiation = core->negotiation;
     struct member_entry *m = members_get(core, id);
     struct protocol_reply reply;
     (void)index;
@@ -239,28 +240,28 @@ static void round_on_reply(struct core *core, uint64_t id, uint64_t index,
     }
     if (answer->status == TOYSTORE_OK && protocol_reply_decode(answer->result, &reply))
         rpc_agreed(core, reply.agreed);
-    if (--levels->pending == 0)
+    if (--negotiation->pending == 0)
         round_finish(core);
 }
 
 static void round_start(struct core *core)
 {
-    struct negotiation *levels = core->levels;
+    struct negotiation *negotiation = core->negotiation;
     struct blob *params = RPC_PARAMS(
         protocol_request, {.lets_in = rpc_lets_in(core), .agreed = core->protocol.agreed});
-    levels->pending = 1;
+    negotiation->pending = 1;
     for (size_t i = 1; i < members_count(core); i++) {
         struct member_entry *m = core->members->list[i];
         bool asked = rpc_reachable(core, m->own.id) && (core->config.storing || m->own.storing);
         m->spoken.answers = m->spoken.answers && asked;
         if (!asked)
             continue;
-        levels->pending++;
+        negotiation->pending++;
         rpc_call(core, m->own.id, METHOD_PROTOCOL, blob_ref(params), REPLICA_TIMEOUT_MS,
                  round_on_reply, m->own.id, 0);
     }
     blob_unref(&params);
-    if (--levels->pending == 0)
+    if (--negotiation->pending == 0)
         round_finish(core);
 }
 
@@ -271,24 +272,25 @@ static bool is_newest_active(const struct core *core)
 
 static void round_on_timer(struct core *core, struct timer *timer)
 {
-    struct negotiation *levels = core->levels;
+    struct negotiation *negotiation = core->negotiation;
     const struct protocol *protocol = &core->protocol;
-    if (is_newest_active(core) && !levels->announces)
+    if (is_newest_active(core) && !negotiation->announces)
         return;
-    bool early = levels->announces && protocol->agreed != protocol->agreed_coming;
+    bool early = negotiation->announces && protocol->agreed != protocol->agreed_coming;
     timer_set_after_ms(core, timer, early ? ANNOUNCE_MS : interval_ms(core), round_on_timer);
-    if (early || levels->pending != 0 || !view_newest(core))
+    if (early || negotiation->pending != 0 || !view_newest(core))
         return;
-    levels->announces = false;
+    negotiation->announces = false;
     round_start(core);
 }
 
 void negotiate_start(struct core *core)
 {
     uint64_t settle_ms = max_u64(SETTLE_PROBES * interval_ms(core), SETTLE_MS);
-    core->levels->settled_us = core->now_us + settle_ms * 1000;
+    core->negotiation->settled_us = core->now_us + settle_ms * 1000;
     if (!is_newest_active(core))
-        timer_set_after_ms(core, &core->levels->round_on_timer, interval_ms(core), round_on_timer);
+        timer_set_after_ms(core, &core->negotiation->round_on_timer, interval_ms(core),
+                           round_on_timer);
 }
 
 /* ---- serving ---- */
@@ -391,7 +393,8 @@ void negotiate_report(const struct core *core, struct arena *arena, struct statu
     status->protocol = known_u64(protocol->agreed);
     status->protocol_minimum = known_u64(protocol->lets_in);
     status->protocol_supported = known_u64(protocol->speaks);
-    status->upgrade_hold = known_text(core->levels->hold_file ? core->levels->hold_file : "");
+    status->upgrade_hold =
+        known_text(core->negotiation->hold_file ? core->negotiation->hold_file : "");
     status->upgrade_held = known_bool(holds);
     if (view_newest(core) != NULL)
         status->quorum = known_text(quorum_setting_word(core));

@@ -26,7 +26,7 @@
 
 struct negotiation;
 struct negotiation *negotiate_new(void);
-void negotiate_free(struct negotiation *levels);
+void negotiate_free(struct negotiation *negotiation);
 void negotiate_start(struct core *core);
 /* Keeps this member, and with it the cluster, from activating a protocol version above `version`,
  * so that a process which supports no later one can still take its place. 0 ends the hold. */

@@ -281,7 +281,8 @@ void revalidation_restart(struct disk *disk);
  * ctime. */
 void revalidation_patrol(struct disk *disk);
 void revalidation_advance(struct disk *disk);
-/* Reports the disk's changed pack files in ret->outdated, ret->unverified and ret->has_changed. */
+/* Fills in the fields of *ret about pack files that something other than this node has changed:
+ * `outdated`, `unverified` and `has_changed`. */
 void revalidation_report(const struct disk *disk, struct disk_report *ret);
 
 /* ---- packs_sync.c ---- */
