@@ -2,7 +2,7 @@
 #include "buckets/import.h"
 
 #include "client/client.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 
 struct merge {
     struct bucket *bucket;

@@ -4,7 +4,7 @@
 #include "base/buf.h"
 #include "base/name_quoting.h"
 #include "base/utf8.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #include <locale.h>
 #include <stdio.h>

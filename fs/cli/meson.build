@@ -86,7 +86,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'render.c',
   'report/bundle.c',
   'report/cluster.c',
-  'report/collected_items.c',
+  'report/bug_report_facts.c',
   'report/logs.c',
   'report/machine.c',
   'report/settings.c',

@@ -4,7 +4,7 @@
 #include "cli/mistyped_argument_warnings.h"
 
 #include "cli/snapshot_time.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "options/mistyped_values.h"
 #include "rules/snapshot_schedule.h"
 

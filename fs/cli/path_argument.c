@@ -8,7 +8,7 @@
 #include "rules/key.h"
 #include "secret/secrets.h"
 #include "tree/paths.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <stdarg.h>
 #include <stdlib.h>

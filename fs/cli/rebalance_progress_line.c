@@ -1,7 +1,7 @@
 /* Formats the progress, rate and expected end of a rebalance as one line. */
 #include "cli/rebalance_progress_line.h"
 
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "base/utf8.h"
 #include "client/settings/snapshot_settings.h"
 #include "cli/parse/time_and_duration.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "cli/parse/path.h"
 #include "cli/snapshot_time.h"
 #include "client/files/lookup.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "rules/key.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Error messages and exit statuses of commands; see client.h. */
 #include "client/client.h"
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <dirent.h>
 #include <stdarg.h>

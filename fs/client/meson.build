@@ -4,12 +4,12 @@ cli_hello_source = files('connection/remote_methods.c')
 barrier_source = files('access/unsearchable_parent_dirs.c')
 node_cache_source = files('scan/directory_node_cache.c')
 receiver_note_decoder_sources = files('overlay/mirror_journal.c', 'overlay/mirror_source_identity.c')
-local_sync_source = files('local_sync.c')
-size_source = files('size.c') # linked with the parsers of the command line
+local_sync_source = files('local_file_fsync.c')
+size_source = files('size_parser.c') # linked with the parsers of the command line
 client_sources = barrier_source + receiver_note_decoder_sources + local_sync_source + files(
   'access/parent_permissions.c',
   'walks/missed_file_check.c',
-  'settings/change_log.c',
+  'settings/admin_change_log.c',
   'health/consistency_check_rpc.c',
   'health/repair_round_rpc.c',
   'files/clone_source_files.c',
@@ -27,7 +27,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'files/erased_object_version.c',
   'health/health.c',
   'interrupt.c',
-  'settings/job_outcome_record.c',
+  'settings/backup_mirror_outcome.c',
   'connection/unfinished_cleanups.c',
   'files/lookup.c',
   'losses/backup_mirror_loss_guard.c',
@@ -53,7 +53,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'fatal_exit.c',
   'scan/file_comparison.c',
   'scan/file_prefetch.c',
-  'scan/range_comparison.c',
+  'scan/file_content_comparison.c',
   'scan/scanned_tree.c',
   'scan/tree_table_builder.c',
   'settings/setting_update.c',
@@ -76,7 +76,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'trees/undelete_lost_data_fallback.c',
   'trees/undelete_missing_file_counts.c',
   'trees/undelete_source.c',
-  'walks/version_walk.c',
+  'walks/object_version_walk.c',
   'wait_messages.c',
-  'walks/walk.c',
+  'walks/blocking_tree_walk.c',
 ) + node_cache_source

@@ -2,7 +2,7 @@
 #include "client/progress.h"
 
 #include "base/clock.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #include <inttypes.h>
 #include <stdio.h>

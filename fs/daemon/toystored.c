@@ -7,7 +7,7 @@
 #include "system/memory_trim.h"
 #include "options/mistyped_values.h"
 #include "embed/node_pending_cleanups.h"
-#include "embed/node_load.h"
+#include "embed/server_request_counters.h"
 #include "embed/node_thread.h"
 #include "system/oom_score.h"
 #include "system/process.h"

@@ -18,7 +18,7 @@
 #include "fs/core/requests/flush_deferred_changes.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/garbage_collector.h"
-#include "fs/core/requests/cleanup_retry.h"
+#include "fs/core/requests/file_cleanup_retry.h"
 #include "secret/secrets.h"
 #include "embed/embedded_store_backend.h"
 #include "vfs/rpc_put_delete.h"

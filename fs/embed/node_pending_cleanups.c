@@ -4,8 +4,8 @@
 #include "embed/node_pending_cleanups.h"
 
 #include "fs/core/requests/fs.h"
-#include "fs/core/requests/cleanup_retry.h"
-#include "io/open_files_hook.h"
+#include "fs/core/requests/file_cleanup_retry.h"
+#include "io/is_file_open_callback.h"
 #include "embed/node_state_accessors.h"
 #include "embed/node_thread.h"
 #include "system/trusted_path.h"

@@ -1,7 +1,7 @@
 /* node_pending_cleanups: the unfinished cleanups of a process with a node
- * (fs/core/store/pending_cleanups.h), at its start and its end. Those that remain at the end go
- * into a spool (undelivered_data_spool.h), from which a later node or command on this machine takes
- * them.
+ * (fs/core/store/pending_file_cleanups.h), at its start and its end. Those that remain at the end
+ * go into a spool (undelivered_data_spool.h), from which a later node or command on this machine
+ * takes them.
  *
  * Except for the first two, these functions block. Call them on one thread, not the node's. */
 #ifndef TOYSTORE_FS_EMBED_NODE_PENDING_CLEANUPS_H

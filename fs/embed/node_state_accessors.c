@@ -2,7 +2,7 @@
 #include "embed/node_state_accessors.h"
 
 #include "core/ask/ask.h"
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/report/report.h"
 #include "core/retire/clean_session_end.h"
 #include "core/retire/retire.h"

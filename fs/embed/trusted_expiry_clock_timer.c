@@ -3,7 +3,7 @@
 #include "embed/trusted_expiry_clock_timer.h"
 
 #include "embed/embedded_store_backend.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "vfs/trusted_expiry_clock.h"
 #include "wire/messages.h"
 

@@ -6,7 +6,7 @@
  * secret, one that is read-only or limited to a directory, or the one for metrics and health. */
 #include "http/request_state.h"
 #include "http/headers.h"
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 
 #include <arpa/inet.h>
 #include <openssl/crypto.h>

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "http/percent_encoding.h"
 #include "http/headers.h"
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -6,9 +6,9 @@
  * request, because a partial list would look complete. */
 #include "base/name_quoting.h"
 #include "http/html.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "fs/core/store/snapshot_requests.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 
 #include <jansson.h>
 #include <stdio.h>

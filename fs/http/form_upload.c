@@ -4,7 +4,7 @@
 #include "http/form_fields.h"
 
 #include "base/bulk_buffer.h"
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 #include "rules/key.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "http/metrics.h"
 #include "base/name_quoting.h"
 #include "base/utf8.h"
-#include "embed/node_load.h"
+#include "embed/server_request_counters.h"
 
 #include "http/cluster_health.h"
 #include "http/headers.h"

@@ -2,7 +2,7 @@
 #include "http/quorum_probe.h"
 
 #include "base/base.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 enum { DEADLINE_MS = 2000 };
 

@@ -1,7 +1,7 @@
 /* A snapshot for one HTTP request; see snapshot_view.h. */
 #include "http/snapshot_view.h"
 
-#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/snapshot_view_backend.h"
 #include "fs/core/store/snapshot_requests.h"
 
 #include <stdlib.h>

@@ -2,11 +2,11 @@
 mirror_buckets_source = files('format/buckets.c')
 mirror_decoder_sources = files(
   'format/needed_files.c',
-  'format/plan.c',
-  'format/plan_decode.c',
-  'format/plan_encode.c',
+  'format/tree_diff_plan.c',
+  'format/tree_diff_plan_decode.c',
+  'format/tree_diff_plan_encode.c',
   'format/sender_state.c',
-  'format/stream.c',
+  'format/sender_receiver_messages.c',
 )
 mirror_window_source = files('concurrent_calls.c')
 mirror_sources = mirror_decoder_sources + mirror_buckets_source + mirror_window_source + files(

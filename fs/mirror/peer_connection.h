@@ -1,11 +1,12 @@
-/* The connection to the other side of a mirror: messages (stream.h) over two file descriptors.
+/* The connection to the other side of a mirror: messages (sender_receiver_messages.h) over two file
+ * descriptors.
  *
  * While it waits, the link also serves the connection to the node. It sends a PING every few
  * seconds as long as that node answers, and treats two minutes of silence as a broken link. */
 #ifndef TOYSTORE_FS_MIRROR_PEER_CONNECTION_H
 #define TOYSTORE_FS_MIRROR_PEER_CONNECTION_H
 
-#include "mirror/format/stream.h"
+#include "mirror/format/sender_receiver_messages.h"
 #include "mirror/run_context.h"
 #include "tree/scratch_file_buffer.h"
 

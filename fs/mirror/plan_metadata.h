@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MIRROR_PLAN_METADATA_H
 #define TOYSTORE_FS_MIRROR_PLAN_METADATA_H
 
-#include "mirror/format/plan.h"
+#include "mirror/format/tree_diff_plan.h"
 #include "mirror/open_scanned_trees.h"
 
 /* Reads into `items` the extended attributes and symlink targets that a mirror needs: those of

@@ -4,9 +4,9 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/text_file.h"
-#include "client/settings/job_outcome_record.h"
+#include "client/settings/backup_mirror_outcome.h"
 #include "client/settings/snapshot_settings.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <signal.h>
 #include <stdlib.h>

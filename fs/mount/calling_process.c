@@ -4,7 +4,7 @@
  * After EINTR the program would then repeat an operation that takes effect anyway, so we check
  * /proc for a fatal signal. */
 #include "mount/calling_process.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include "fs/core/store/fs_types.h"
 

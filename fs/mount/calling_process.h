@@ -2,7 +2,7 @@
  *
  * A request's pid is a thread id. It is 0 if the caller is outside the mount's PID namespace, and
  * /proc may hide a caller whose pid is known. No user of these functions may lose data then.
- * None of them waits for an exec, so the event loop may call them (proc.h). */
+ * None of them waits for an exec, so the event loop may call them (procfs_access.h). */
 #ifndef TOYSTORE_FS_MOUNT_CALLING_PROCESS_H
 #define TOYSTORE_FS_MOUNT_CALLING_PROCESS_H
 

@@ -1,7 +1,7 @@
 /* The value of the attribute toystore.mount; see cluster_identity_xattr.h. */
 #include "mount/cluster_identity_xattr.h"
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <inttypes.h>
 #include <jansson.h>

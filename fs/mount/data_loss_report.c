@@ -3,7 +3,7 @@
 
 #include "mount/fuse/session.h"
 
-#include "core/delegate/delegate.h"
+#include "core/delegate/directory_delegation.h"
 #include "core/losses/losses.h"
 #include "core/state/state.h"
 #include "embed/data_loss_spool.h"

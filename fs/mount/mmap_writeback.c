@@ -5,7 +5,7 @@
  * we open and close each mapped file, on a thread of mount/fuse/invalidate.c. */
 #include "mount/mmap_writeback.h"
 #include "mount/calling_process.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include "base/clock.h"
 

@@ -4,25 +4,25 @@
  * node, waits until it serves, mounts, and serves the kernel on the node's own thread. The main
  * thread then sleeps until a signal, an umount or the node ends it; open files are published first,
  * and the HTTP and S3 servers end their requests (s3/graceful_shutdown.h). In a handover
- * (handover/handover.h), another process of this program takes the mount over. */
+ * (handover/mount_handover.h), another process of this program takes the mount over. */
 #include "startup/directory.h"
 #include "mount/mount_priv.h"
 
 #include "base/stdout_errors.h"
 #include "base/name_quoting.h"
-#include "mount/handover/supervisor.h"
+#include "mount/handover/worker_process_supervisor.h"
 #include "mount/data_loss_report.h"
 #include "mount/watchdog.h"
 #include "mount/mount_table.h"
 #include "mount/mount_namespace.h"
 #include "mount/point.h"
 #include "mount/mountpoint_lock.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 #include "mount/fuse/session.h"
 #include "mount/subdirectory_mount.h"
 #include "mount/automatic_remount.h"
 
-#include "core/delegate/delegate.h"
+#include "core/delegate/directory_delegation.h"
 #include "system/memory_trim.h"
 #include "embed/node_thread.h"
 #include "system/oom_score.h"

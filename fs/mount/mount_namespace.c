@@ -1,7 +1,7 @@
 /* mount_namespace: see mount/mount_namespace.h. Only a thread that shares its root and working
  * directory with no other can enter a mount namespace, so each call has a thread of its own. */
 #include "mount/mount_namespace.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include <fcntl.h>
 #include <limits.h>

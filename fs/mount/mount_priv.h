@@ -5,7 +5,7 @@
 
 #include "mount/background.h"
 #include "mount/command_line.h"
-#include "mount/handover/handover.h"
+#include "mount/handover/mount_handover.h"
 #include "mount/port_selection.h"
 #include "s3/graceful_shutdown.h"
 

@@ -1,7 +1,7 @@
 /* Queries the kernel's mount table through /proc; see mount_table.h. */
 #include "mount/mount_table.h"
 #include "base/mountinfo.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include <dirent.h>
 #include <limits.h>

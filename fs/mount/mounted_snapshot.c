@@ -1,7 +1,7 @@
 /* One snapshot in a mount; see mounted_snapshot.h. */
 #include "mount/mounted_snapshot.h"
 #include "fs/core/store/fs_priv.h"
-#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/snapshot_view_backend.h"
 #include "fs/core/store/snapshot_requests.h"
 
 #include "base/hash.h"

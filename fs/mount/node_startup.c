@@ -4,7 +4,7 @@
 #include "mount/mount_priv.h"
 
 #include "embed/embedded_store_backend.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "http/http.h"
 #include "mount/point.h"
 #include "s3/server.h"
@@ -13,7 +13,7 @@
 
 #include "startup/upgrade_hold_file.h"
 #include "startup/host.h"
-#include "embed/node_load.h"
+#include "embed/server_request_counters.h"
 #include "secret/secrets.h"
 
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* Reports a mount's open files to its node; see open_files.h. */
 #include "mount/open_files.h"
 
-#include "fs/core/locks/report.h"
+#include "fs/core/locks/mount_lock_report.h"
 #include "fs/core/requests/fs.h"
 
-#include "io/open_files_hook.h"
+#include "io/is_file_open_callback.h"
 #include "embed/node_state_accessors.h"
 #include "embed/node_thread.h"
 

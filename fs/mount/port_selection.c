@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "system/state_directory.h"
 
 #define SERVICE_CONFIG "/etc/toystore/toystored.conf"

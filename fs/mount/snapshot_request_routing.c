@@ -14,8 +14,8 @@
 #include "mount/snapshot_request_routing.h"
 #include "mount/mount_table.h"
 #include "mount/mounted_snapshot.h"
-#include "mount/proc.h"
-#include "fs/core/handover/handover.h"
+#include "mount/procfs_access.h"
+#include "fs/core/handover/mount_handover.h"
 #include "fs/core/store/fs_priv.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Mounts one directory of the store (--root) with a bind mount; see subdirectory_mount.h. */
 #include "mount/subdirectory_mount.h"
 #include "mount/mount_namespace.h"
-#include "mount/syscalls.h"
+#include "mount/missing_syscall_wrappers.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
  * exit. /dev/fuse stays open, so the kernel does not notice that the server is dead. The watchdog
  * does not hold the device. It aborts the connection, which fails all waiting requests. */
 #include "mount/watchdog.h"
-#include "mount/syscalls.h"
+#include "mount/missing_syscall_wrappers.h"
 
 #include <fcntl.h>
 #include <signal.h>

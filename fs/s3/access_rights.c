@@ -1,6 +1,7 @@
 /* What an identity may do. For each of its directories, the rule is that of restricted passwords
- * and certificates (rules/access_scope.h): everything below the directory, and only reading of the
- * directory itself. A key for a bucket can therefore neither delete it nor make it public. */
+ * and certificates (rules/credential_access_scope.h): everything below the directory, and only
+ * reading of the directory itself. A key for a bucket can therefore neither delete it nor make it
+ * public. */
 #include "s3/route.h"
 
 #include "base/hash.h"

@@ -1,7 +1,7 @@
 /* Batches the MD5 work of concurrent uploads; see md5_queue.h. */
 #include "s3/md5_queue.h"
 
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 
 #include <stdlib.h>
 

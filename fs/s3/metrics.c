@@ -1,7 +1,7 @@
 /* The S3 requests of this process, for the metrics page of --http. An operation appears after its
  * first request. */
 #include "http/metrics.h"
-#include "embed/node_load.h"
+#include "embed/server_request_counters.h"
 #include "s3/bucket/directory_listing.h"
 #include "s3/request_state.h"
 

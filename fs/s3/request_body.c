@@ -4,7 +4,7 @@
 #include "s3/request_state.h"
 
 #include "base/bulk_buffer.h"
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 
 #include <stdlib.h>
 

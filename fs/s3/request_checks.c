@@ -10,7 +10,7 @@
  * A key may also read whatever is public. If only that could allow a request, every refusal is the
  * same, so a key for one directory learns nothing about the others. */
 #include "s3/request_state.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "s3/xml_schema.h"
 
 #include <stdlib.h>

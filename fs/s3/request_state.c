@@ -1,7 +1,7 @@
 /* The lifetime of an exchange, and the resources that its handler gets from it. */
 #include "s3/request_state.h"
 
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 #include "vfs/vfs_uploads.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_TREE_CLEANUP_JOURNAL_H
 #define TOYSTORE_FS_TREE_CLEANUP_JOURNAL_H
 
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 
 enum { JOURNAL_SIZE_MAX = 512 * 1024 };
 

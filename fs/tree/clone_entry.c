@@ -13,9 +13,9 @@
 #include "tree/cleanup_journal.h"
 #include "vfs/vfs_resumable_deletion.h"
 #include "vfs/vfs_extents.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 #include "vfs/vfs_handle.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* Copies a tree so that it appears atomically; see copy.h. */
 #include "tree/copy.h"
 
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 #include "tree/cleanup_journal.h"
 #include "tree/trash_entry_lease.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
 #include "vfs/vfs_copy_workspace.h"

@@ -20,7 +20,7 @@ fs_names += [
   'tree/trash_background_purge.c',
   'tree/trash_list.c',
   'tree/trash_snapshot.c',
-  'tree/tree.c',
+  'tree/directory_tree_table.c',
   'tree/tree_builder.c',
   'tree/tree_compare.c',
   'tree/walker.c',

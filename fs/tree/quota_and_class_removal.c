@@ -6,7 +6,7 @@
 
 #include "fs/core/classes/storage_class_list.h"
 #include "fs/core/store/fs_priv.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 

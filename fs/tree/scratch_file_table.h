@@ -26,7 +26,7 @@ void scratch_rows_add(struct scratch_rows *rows, const void *row);
 /* Frees the rows. The table is then empty and can be reused. */
 void scratch_rows_free(struct scratch_rows *rows);
 
-/* ---- tables of entry numbers (tree.h) ---- */
+/* ---- tables of entry numbers (directory_tree_table.h) ---- */
 
 #define TREE_NONE UINT32_MAX
 

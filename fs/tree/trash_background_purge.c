@@ -2,8 +2,8 @@
  * timer drives it, and it has at most one request or job in progress. */
 #include "tree/trash_background_purge.h"
 
-#include "fs/core/store/internal_record.h"
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/internal_record_io.h"
+#include "fs/core/store/pending_file_cleanups.h"
 #include "tree/trash_job.h"
 #include "vfs/vfs_trash.h"
 

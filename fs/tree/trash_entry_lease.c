@@ -2,7 +2,7 @@
 #include "tree/trash_entry_lease.h"
 
 #include "base/hash.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 
 #include <stdlib.h>
 

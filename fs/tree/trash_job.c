@@ -2,7 +2,7 @@
 #include "tree/trash_job.h"
 
 #include "tree/trash_snapshot.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trash.h"
 
 #include <stdio.h>

@@ -2,15 +2,15 @@
  * update of the history settings, and the state that they show selects the next step. */
 #include "tree/trash_snapshot.h"
 
-#include "base/state_table.h"
-#include "fs/core/store/backend_snapshot.h"
+#include "base/async_state_machine.h"
+#include "fs/core/store/snapshot_view_backend.h"
 #include "fs/core/store/fs_priv.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "fs/core/store/snapshot_requests.h"
 #include "rules/key.h"
 #include "tree/trash_list.h"
 #include "tree/tree_compare.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
 

@@ -1,4 +1,5 @@
-/* Turns the entries of a depth-first walk in name order (walker.h) into a tree (tree.h). Pure.
+/* Turns the entries of a depth-first walk in name order (walker.h) into a tree
+ * (directory_tree_table.h). Pure.
  *
  * Such a walk visits the entries of each depth in the order of the tree's numbers, so a stable sort
  * by depth is all that it takes. */
@@ -6,7 +7,7 @@
 #define TOYSTORE_FS_TREE_TREE_BUILDER_H
 
 #include "base/external_sorter.h"
-#include "tree/tree.h"
+#include "tree/directory_tree_table.h"
 
 struct tree_builder {
     struct tree *tree;

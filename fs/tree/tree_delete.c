@@ -8,10 +8,10 @@
 #include "tree/tree_delete_priv.h"
 
 #include "fs/core/store/fs_priv.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "tree/cleanup_journal.h"
 #include "vfs/vfs_resumable_deletion.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trace.h"
 #include "vfs/vfs_trash.h"
 

@@ -6,7 +6,7 @@
 #include "tree/cleanup_journal.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_resumable_deletion.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trash.h"
 
 #include <stdlib.h>

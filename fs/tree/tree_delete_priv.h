@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_TREE_TREE_DELETE_PRIV_H
 #define TOYSTORE_FS_TREE_TREE_DELETE_PRIV_H
 
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 #include "tree/tree_delete.h"
 #include "tree/walker.h"
 #include "wire/cursor.h"

@@ -1,9 +1,10 @@
-/* Matches the entries of two directory trees (tree.h), by path or by FILEID. Pure. Each function
- * reads the trees in order, and sorts where it needs to. The caller frees the result. */
+/* Matches the entries of two directory trees (directory_tree_table.h), by path or by FILEID. Pure.
+ * Each function reads the trees in order, and sorts where it needs to. The caller frees the result.
+ */
 #ifndef TOYSTORE_FS_TREE_TREE_ENTRY_MATCHING_H
 #define TOYSTORE_FS_TREE_TREE_ENTRY_MATCHING_H
 
-#include "tree/tree.h"
+#include "tree/directory_tree_table.h"
 
 /* Maps each entry of `from` to the entry of `to` that has its path. */
 struct entry_map pair_by_path(const struct tree *from, const struct tree *to);

@@ -6,12 +6,12 @@
  *
  * It follows directories and not their paths: one that is renamed during the walk is visited to its
  * end, under its old path. Among current files, a walk shows no single point in time. The rules of
- * vfs/vfs.h apply. For a blocking walk, see client/walks/walk.h. */
+ * vfs/vfs.h apply. For a blocking walk, see client/walks/blocking_tree_walk.h. */
 #ifndef TOYSTORE_FS_TREE_WALKER_H
 #define TOYSTORE_FS_TREE_WALKER_H
 
 #include "base/scratch_file.h"
-#include "vfs/owned_call_result.h"
+#include "vfs/call_result_copy.h"
 
 struct walker;
 

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_VERDICT_VERDICT_H
 #define TOYSTORE_FS_VERDICT_VERDICT_H
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "verdict/stored_health_records.h"
 #include "verdict/verdict.def"
 

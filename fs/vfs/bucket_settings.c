@@ -8,7 +8,7 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/store/s3_bucket_xattr.h"
 #include "fs/core/store/renamed_locked_buckets.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "rules/hidden_bucket_dirs.h"
 #include "rules/key.h"
 #include "vfs/trusted_expiry_clock.h"

@@ -1,5 +1,5 @@
 /* Carries out the path-based puts and deletes (CoordinatePut, CoordinateDelete and the embedding
- * API's simple calls) that a node hands to the file layer (core/ask/path_rpc_to_fs.c). */
+ * API's simple calls) that a node hands to the file layer (core/ask/path_writes_via_fs.c). */
 #ifndef TOYSTORE_FS_VFS_RPC_PUT_DELETE_H
 #define TOYSTORE_FS_VFS_RPC_PUT_DELETE_H
 

@@ -1,7 +1,7 @@
 /* Reads and starts the record of the trusted clock; see trusted_expiry_clock.h. */
 #include "vfs/trusted_expiry_clock.h"
 
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 
 #include <errno.h>
 #include <stdlib.h>

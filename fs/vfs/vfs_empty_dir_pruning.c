@@ -9,7 +9,7 @@
 #include "fs/core/requests/conditional_rmdir.h"
 #include "fs/core/store/xattr_list.h"
 #include "vfs/versions/list.h"
-#include "vfs/vfs_atomic_install_priv.h"
+#include "vfs/vfs_file_install_priv.h"
 
 #include "base/hash.h"
 #include "rules/key.h"

@@ -2,7 +2,7 @@
  *
  * A directory is *expendable* if it has no quota and no storage class, and vfs_install() would
  * recreate it with the same owner, group, mode, ACLs and other extended attributes. The attributes
- * of its S3 object, user.s3.*, do not count. The rules of vfs_atomic_install.h apply. */
+ * of its S3 object, user.s3.*, do not count. The rules of vfs_file_install.h apply. */
 #ifndef TOYSTORE_FS_VFS_VFS_EMPTY_DIR_PRUNING_H
 #define TOYSTORE_FS_VFS_VFS_EMPTY_DIR_PRUNING_H
 

@@ -5,7 +5,7 @@
 #define TOYSTORE_FS_VFS_VFS_HIDDEN_BUCKET_DIRS_H
 
 #include "rules/hidden_bucket_dirs.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 /* Looks up an annex, a hidden directory with a bucket's versions or uploads, for vfs_path.at.
  * vfs_install() in it fails with -ENOENT once `bucket`, a top-level directory, is removed.

@@ -1,4 +1,4 @@
-/* Implicit and hidden directories (vfs_atomic_install.h): creating, confirming and pruning them.
+/* Implicit and hidden directories (vfs_file_install.h): creating, confirming and pruning them.
  *
  * rmdir seals a directory, lists it, and deletes it if the seal is still there
  * (entries/rmdir_empty_check.c). A client that reads the directory without a seal after it has seen
@@ -14,7 +14,7 @@
 #include "fs/core/store/s3_bucket_xattr.h"
 #include "fs/core/store/xattr_list.h"
 #include "vfs/vfs_empty_dir_pruning.h"
-#include "vfs/vfs_atomic_install_priv.h"
+#include "vfs/vfs_file_install_priv.h"
 
 #include "base/hash.h"
 

@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 enum {
     /* Most changed directories kept referenced, to batch their time updates. */

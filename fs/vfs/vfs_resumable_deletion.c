@@ -1,7 +1,7 @@
 /* Journal entries for the deletion of files, and their replay; see vfs_resumable_deletion.h. */
 #include "vfs/vfs_resumable_deletion.h"
 
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/record_chunk_refs.h"
 #include "vfs/vfs_priv.h"

@@ -1,4 +1,4 @@
-/* Staged and edited files (vfs_atomic_install.h). Both keep their changes back until they are
+/* Staged and edited files (vfs_file_install.h). Both keep their changes back until they are
  * committed or installed; the file layer's log replays an edit on top of concurrent ones. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/store/xattr_list.h"

@@ -5,7 +5,7 @@
 #include "fs/core/entries/rmdir_empty_check.h"
 #include "fs/core/entries/stale_dir_name.h"
 #include "fs/core/entries/trash.h"
-#include "vfs/vfs_atomic_install_priv.h"
+#include "vfs/vfs_file_install_priv.h"
 #include "vfs/vfs_rename_and_update.h"
 
 void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg)

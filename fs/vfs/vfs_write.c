@@ -1,4 +1,5 @@
-/* Writing a regular file: vfs_create() and vfs_write(), before vfs_commit() (vfs_commit.c).
+/* Writing a regular file: vfs_create() and vfs_write(), before vfs_commit()
+ * (vfs_commit_written_file.c).
  *
  * VFS_OVERWRITE opens the name with O_CREAT | O_TRUNC, as `cp` does, but holds the content back
  * until the commit. Everything else writes an unnamed file (O_TMPFILE) that the commit links into

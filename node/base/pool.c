@@ -1,6 +1,6 @@
 #include "base/pool.h"
 #include "base/container_shrinking.h"
-#include "base/object_pool_restore.h"
+#include "base/object_pool_process_handover.h"
 
 #include <stdlib.h>
 

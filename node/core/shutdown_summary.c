@@ -6,7 +6,7 @@
 
 #include "core/collect/collect.h"
 #include "core/replica/grave.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 

@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_CORE_SHUTDOWN_SUMMARY_H
 #define TOYSTORE_CORE_SHUTDOWN_SUMMARY_H
 
-#include "core/replica/index_recount.h"
+#include "core/replica/index_counter_rebuild.h"
 
 /* The rows of TOYSTORE_META whose values, in order, make up the stored summary. */
 #define META_SUMMARY "summary/"

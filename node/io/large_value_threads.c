@@ -2,7 +2,7 @@
 #include "io/large_value_threads.h"
 
 #include "base/bulk_buffer.h"
-#include "core/state/offloaded_work.h"
+#include "core/state/large_value_computation.h"
 #include "io/driver_priv.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_IO_LARGE_VALUE_THREADS_H
 #define TOYSTORE_IO_LARGE_VALUE_THREADS_H
 
-#include "io/disks/workers.h"
+#include "io/disks/disk_io_threads.h"
 
 struct driver;
 struct work;

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "io/driver_priv.h"
 #include "io/lease_recall_callback.h"
-#include "io/open_files_hook.h"
+#include "io/is_file_open_callback.h"
 #include "core/retire/open_file_query.h"
 
 #include "core/coord/coord_own.h"

@@ -5,7 +5,7 @@
 #ifndef TOYSTORE_IO_SCRATCH_FILE_JOBS_H
 #define TOYSTORE_IO_SCRATCH_FILE_JOBS_H
 
-#include "io/disks/workers.h"
+#include "io/disks/disk_io_threads.h"
 
 struct action;
 struct driver;

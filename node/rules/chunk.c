@@ -4,7 +4,7 @@
 #include "base/bulk_buffer.h"
 #include "base/byte_order.h"
 #include "rules/compression_frames.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 #include "wire/head.h"
 #include "wire/messages.h"
 

@@ -3,7 +3,7 @@
 
 #include "rules/admin_change_log.h"
 #include "rules/hidden_bucket_dirs.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/diverged_file_compare.h"
 #include "rules/key.h"
 #include "rules/version.h"

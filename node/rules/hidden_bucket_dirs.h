@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_RULES_HIDDEN_BUCKET_DIRS_H
 #define TOYSTORE_RULES_HIDDEN_BUCKET_DIRS_H
 
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/key.h"
 
 /* The kinds of hidden directory (annex). The numbers are stored, as the sequence of the FILEID. */

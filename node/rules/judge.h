@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_RULES_JUDGE_H
 #define TOYSTORE_RULES_JUDGE_H
 
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 
 /* One put, as a coordinator got it. Slices are borrowed. */
 struct judge_put {

@@ -24,7 +24,8 @@ struct layout_member {
     uint32_t weight;
     bool gone; /* removed by force: counts as away for ever */
     char zone[ZONE_SIZE_MAX + 1];
-    uint8_t point; /* in a layout with a stripe: which shard of a chunk it stores (shards.h) */
+    uint8_t point; /* in a layout with a stripe: which shard of a chunk it stores
+                      (reed_solomon_shards.h) */
     /* Stores no bodies of file chunks (protocol/witnesses.md#roles); else it is a data node. */
     bool witness;
 };

@@ -2,7 +2,7 @@
  * parent_dir_check.h. */
 #include "rules/parent_dir_check.h"
 
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/rename_intent.h"
 
 enum parent_verdict parent_judge(const struct toystore_result *read,

@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_RULES_SLOPPY_PUT_IN_SNAPSHOT_H
 #define TOYSTORE_RULES_SLOPPY_PUT_IN_SNAPSHOT_H
 
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 
 /* Returns true if the record's visible version differs from the one that a new snapshot would
  * show. */

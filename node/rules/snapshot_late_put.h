@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_RULES_SNAPSHOT_LATE_PUT_H
 #define TOYSTORE_RULES_SNAPSHOT_LATE_PUT_H
 
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 #include "rules/tally.h"
 
 /* Returns true if a replica must refuse to accept `incoming` over its `own` record, because the new

@@ -16,7 +16,7 @@
 /* In the attributes of a file record: it has the file's first contents, which were published
  * without a sync, and for which no fsync has succeeded. A record without the flag may have been
  * fsynced, and never gets it later. The bit has another meaning for a directory; bits 28 to 30
- * belong to requests (rules/request_flags.h, rules/delegation.h). */
+ * belong to requests (rules/request_flags.h, rules/directory_delegation.h). */
 #define FLAG_UNSYNCED (1U << 31)
 
 /* Returns true if `later` is the version `earlier` after a node has emptied the file because a

@@ -1,8 +1,9 @@
 /* certificate: the cluster's certificate authorities, whose keys are derived from the secret, and
  * the certificates that they issue. Each process issues its own member certificate at startup.
  * Client certificates are for callers that have no secret and are never members. Clients with a
- * limited scope (rules/access_scope.h) have a separate authority, because an older node would
- * otherwise give them full access. No certificate expires, so validity does not depend on clocks.
+ * limited scope (rules/credential_access_scope.h) have a separate authority, because an older node
+ * would otherwise give them full access. No certificate expires, so validity does not depend on
+ * clocks.
  */
 #ifndef TOYSTORE_SECRET_CERTIFICATE_H
 #define TOYSTORE_SECRET_CERTIFICATE_H

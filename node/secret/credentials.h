@@ -41,8 +41,8 @@ bool tls_ready(const struct tls *tls);
 bool tls_is_trusted(const struct tls *tls, const struct guard *guard);
 /* Whether the peer has a client certificate, and therefore no secret. */
 bool tls_is_client(const struct tls *tls);
-/* Returns the name of the peer's scope (rules/access_scope.h), which the caller frees, or NULL if
- * its certificate is not limited. */
+/* Returns the name of the peer's scope (rules/credential_access_scope.h), which the caller frees,
+ * or NULL if its certificate is not limited. */
 char *tls_peer_scope(const struct tls *tls);
 /* Whether `bytes` looks like the start of a TLS handshake. */
 static inline bool tls_is_handshake(struct slice bytes)

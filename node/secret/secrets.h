@@ -28,7 +28,7 @@ int secret_new(char *ret, size_t size);
  * NULL on failure. */
 char *secret_password(const char *secret);
 /* Derives from the cluster secret the secret for clients with limited access
- * (rules/access_scope.h). Returns a string that the caller frees, or NULL on failure. */
+ * (rules/credential_access_scope.h). Returns a string that the caller frees, or NULL on failure. */
 char *secret_of_rights(const char *secret);
 /* Derives from secret_of_rights() the password for the access scope `name`. Returns a string that
  * the caller frees, or NULL on failure. */

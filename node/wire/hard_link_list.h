@@ -1,7 +1,7 @@
 /* hard_link_list: the hard links that a file record lists. This module decides which names must be
  * read to check that they still refer to the file, and encodes the record with those that do. A
  * name is *sure* if it needs no check, and otherwise *in doubt*. The callers do the reads and puts
- * (fs/core/chunks/links.c, fs/core/chunks/burial.c). */
+ * (fs/core/chunks/hard_links.c, fs/core/chunks/burial.c). */
 #ifndef TOYSTORE_WIRE_HARD_LINK_LIST_H
 #define TOYSTORE_WIRE_HARD_LINK_LIST_H
 

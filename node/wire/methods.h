@@ -23,7 +23,7 @@ enum method_server {
     SERVER_REPLICA    /* storage nodes that have a layout */
 };
 
-/* Whether `toystore top` counts the request as load (core/state/load_counters.h). */
+/* Whether `toystore top` counts the request as load (core/state/request_load_counters.h). */
 enum method_top {
     TOP_UNCOUNTED,
     TOP_COUNTED /* the request reads or writes replica data, and an idle cluster never sends it */

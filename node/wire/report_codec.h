@@ -15,7 +15,7 @@
  *   T_list     an array, with `items` and `count`; T is U64, TEXT, BYTES or a struct
  *   S_map      like S_list, but written as an object. S has two fields: a TEXT key, and a value.
  *
- * The decoder needs jansson, which the core does not link, so it is in report_decode.h. */
+ * The decoder needs jansson, which the core does not link, so it is in json_report_decode.h. */
 #ifndef TOYSTORE_WIRE_REPORT_CODEC_H
 #define TOYSTORE_WIRE_REPORT_CODEC_H
 

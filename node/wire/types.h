@@ -152,7 +152,8 @@ struct chunk_fields {
     struct hash128 plain; /* for Merkle trees: the hash of the plain record, if there was one */
     struct slice
         frames; /* not empty: the value is framed, and this is its table (compression_frames.h) */
-    uint32_t stripe;      /* not 0: a body is a shard, and this many give the value (shards.h) */
+    uint32_t
+        stripe; /* not 0: a body is a shard, and this many give the value (reed_solomon_shards.h) */
     struct slice origin;  /* not empty: the key of the chunk whose body this one shares */
 };
 

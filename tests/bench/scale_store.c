@@ -8,7 +8,7 @@
 #include "scale_keys.h"
 
 #include "core/replica/grave.h"
-#include "core/replica/retained_data_priv.h"
+#include "core/replica/snapshot_only_data_priv.h"
 #include "core/replica/tree.h"
 #include "core/shutdown_summary.h"
 #include "io/store/store_rocksdb.h"

@@ -8,6 +8,6 @@ grep -rqE --include='*.c' "$assignment" core/content || {
     exit 1
 }
 if grep -rnE --include='*.[ch]' --exclude-dir=content "$assignment" .; then
-    echo "these lines assign to struct content; use or add a function in fs/core/content/content.h"
+    echo "these lines assign to struct content; use or add a function in fs/core/content/open_file_content.h"
     exit 1
 fi

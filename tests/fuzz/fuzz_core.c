@@ -1,7 +1,7 @@
 /* The whole core behind its one door: a cluster of one on a disk in memory, to which a member, a
  * raw client and the network say anything. The input is a row of steps: what, how long (two bytes),
  * bytes. Nothing that comes from outside may trip an assertion. */
-#include "core/state/offloaded_work.h"
+#include "core/state/large_value_computation.h"
 #include "fuzz.h"
 
 #include "base/record_delta.h"

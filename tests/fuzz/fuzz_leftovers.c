@@ -1,7 +1,7 @@
 /* Any bytes as the unfinished cleanups of a process: what is decoded can be encoded and decoded. */
 #include "fuzz.h"
 
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/pending_file_cleanups.h"
 
 void fuzz_one(struct slice bytes)
 {

@@ -9,7 +9,7 @@
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/swim/known_clients.h"
-#include "core/view/history_divergence.h"
+#include "core/view/abandoned_history_peers.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 #include "wire/pack.h"

@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "record_random.h"
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 
 void fuzz_one(struct slice bytes)
 {

@@ -1,7 +1,7 @@
 /* Any bytes as each struct of reports.def: a report that decodes survives a round trip. */
 #include "fuzz.h"
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #define TYPE_OF(S) &S##_type,
 static const struct report_type *const types[] = {REPORT_STRUCTS(TYPE_OF)};

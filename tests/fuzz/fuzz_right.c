@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "rules/key.h"
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 
 void fuzz_one(struct slice bytes)
 {

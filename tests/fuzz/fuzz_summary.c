@@ -3,7 +3,7 @@
 
 #include "core/core.h"
 #include "core/replica/grave.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/tree.h"
 #include "core/shutdown_summary.h"
 #include "core/view/view_priv.h"

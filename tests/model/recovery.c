@@ -1,6 +1,6 @@
 /* An explicit-state model of recovery after lost state (protocol/recovery.md#ways-to-recover),
  * explored exhaustively. It has one key on three replicas, and takes its decisions from
- * rules/recovery.c.
+ * rules/partition_recovery_sources.c.
  *
  * Two puts, of which either may be durable, run Paxos rounds whose accepts arrive at any time.
  * Replicas lose power, or are set back to their first state and learn of that. Any replica may be
@@ -14,7 +14,7 @@
  * The argument is the number of faults in one history. Layout changes, forks, snapshots and chunks
  * are left to the simulator. */
 #include "base/map.h"
-#include "rules/recovery.h"
+#include "rules/partition_recovery_sources.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/state/offloaded_work.h"
+#include "core/state/large_value_computation.h"
 #include "io/store/stores.h"
 #include "rules/key.h"
 #include "sim/body_model.h"

@@ -4,7 +4,7 @@
 #include "snapshots/take.h"
 #include "core/repair/chunk_format_conversion.h"
 #include "core/repair/chunk_refetch.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "../sim/body_model.h"

@@ -1,6 +1,6 @@
 /* Gets, as protocol/get.md#quorum-get tells them. */
 #include "cluster.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 
 static void nothing_is_told_from_nobody(void **state)
 {

@@ -5,7 +5,7 @@
 
 #include "../file_bytes.h"
 #include "../sim/body_model.h"
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 #include "core/retire/open_file_query.h"
 #include "rules/key.h"
 

@@ -2,7 +2,7 @@
  * timer, and are bounded. */
 #include "cluster.h"
 
-#include "core/state/load_counters.h"
+#include "core/state/request_load_counters.h"
 
 #include <stdio.h>
 

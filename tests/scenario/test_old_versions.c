@@ -6,7 +6,7 @@
 
 #include "rules/snapshot_settings.h"
 #include "rules/key.h"
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 
 #define MINUTE_US       10000000ull
 #define SHORT_MINUTE_US 1000000ull /* where months go by */

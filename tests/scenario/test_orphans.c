@@ -5,7 +5,7 @@
 
 #include "../file_bytes.h"
 #include "core/repair/entropy_priv.h"
-#include "core/retire/command_sessions.h"
+#include "core/retire/non_member_client_sessions.h"
 #include "core/retire/open_file_query.h"
 #include "core/retire/retire_priv.h"
 #include "rules/key.h"

@@ -6,10 +6,10 @@
  * and the creator continues. The table lists where f ends up. */
 #include "mounted.h"
 
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/key.h"
 #include "rules/rename_intent.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
 #include "rule.h"
 #include "snapshots/take.h"
 
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 
 #define HOUR_US 3600000000ll
 

@@ -1,6 +1,6 @@
 /* check_space: the space that a node with several disks reports, and the evidence that it needs
  * before it expires snapshots early (protocol/snapshot-expiry.md#early-expiry). */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "rules/chunk.h"
 #include "sim/sim.h"
 

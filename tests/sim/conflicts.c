@@ -5,7 +5,7 @@
  * Both append numbered lines to files. When all is quiet, every acknowledged line that the visitor
  * has not read and then deleted is in a reachable file. The visitor's lines, and those of a
  * successful fsync, are not in a conflict file. */
-#include "core/delegate/delegate.h"
+#include "core/delegate/directory_delegation.h"
 #include "fs/core/inodes/inode.h"
 #include "sim/blocking.h"
 

@@ -8,7 +8,7 @@
 #include "fs/core/open/open_file_announcer.h"
 #include "fs/core/open/cluster_open_files.h"
 #include "fs/core/requests/garbage_collector.h"
-#include "fs/core/requests/cleanup_retry.h"
+#include "fs/core/requests/file_cleanup_retry.h"
 #include "fs/core/store/memory_budget.h"
 
 #include <stdlib.h>

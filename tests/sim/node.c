@@ -1,10 +1,10 @@
 /* node: a process of the simulated cluster: starts a core on its disk, hands it events, carries out
  * its actions in order, and ends it between any two of them. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/retire/open_file_query.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
-#include "core/state/offloaded_work.h"
+#include "core/state/large_value_computation.h"
 #include "sim/sim.h"
 
 #include <stdio.h>

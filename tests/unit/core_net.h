@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #include "base/heap.h"
-#include "core/members/fork_detection.h"
+#include "core/members/rollback_fork_detection.h"
 #include "core/members/identity.h"
 #include "core/members/rollback_detection.h"
 #include "core/members/protocol_version.h"

@@ -1,12 +1,12 @@
 /* link(2), rename(2) and unlink(2) of a file in chunks, as far as its names are concerned: what
- * fs/core/chunks/links.h asks of its callers, and no more. Each act runs by itself, so that several
- * can be under way at once; a mount can die before any of its requests. */
+ * fs/core/chunks/hard_links.h asks of its callers, and no more. Each act runs by itself, so that
+ * several can be under way at once; a mount can die before any of its requests. */
 #ifndef TOYSTORE_TEST_LINK_ACTS_H
 #define TOYSTORE_TEST_LINK_ACTS_H
 
 #include "fs_calls.h"
 
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/dentry_read.h"
 
 /* ---- a mount that may be killed ---- */

@@ -3,14 +3,14 @@
 #ifndef TOYSTORE_TEST_REPLICA_DOUBLE_H
 #define TOYSTORE_TEST_REPLICA_DOUBLE_H
 
-#include "core/members/fork_detection.h"
+#include "core/members/rollback_fork_detection.h"
 #include "core/lease/dir_change_log.h"
-#include "core/lease/subscriptions.h"
-#include "core/lease/grant.h"
+#include "core/lease/directory_change_subscriptions.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/replica/full_disk_deletes.h"
 #include "core/replica/hint.h"
 #include "core/replica/replica_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_priv.h"

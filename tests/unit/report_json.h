@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_TEST_REPORT_JSON_H
 #define TOYSTORE_TEST_REPORT_JSON_H
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* caller: which signals end a thread that waits. */
 #include "mount/calling_process.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* extents and file records: against a plain array of bytes that is changed in the same way. */
-#include "fs/core/content/change_log.h"
+#include "fs/core/content/unpublished_change_log.h"
 #include "fs/core/chunks/file_record.h"
 
 #include "base/prng.h"

@@ -1,7 +1,7 @@
 /* Framed values and erasure-coded shards: what goes in comes out, and corruption is noticed. */
 #include "base/prng.h"
 #include "rules/compression_frames.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 #include "rules/erasure_coding_layout.h"
 #include "wire/record.h"
 

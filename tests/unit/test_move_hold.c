@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "core/coord/lead.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/members/members.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move_hold.h"

@@ -8,7 +8,7 @@
 
 #include "io/store/value_files.h"
 #include "rules/snapshot_settings.h"
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 
 #define MINUTE HISTORY_MINUTE_US
 #define HOUR   (60 * MINUTE)

@@ -1,4 +1,4 @@
-/* What a password or a certificate for one directory allows (rules/access_scope.h). */
+/* What a password or a certificate for one directory allows (rules/credential_access_scope.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 
 static bool allows(const char *name, bool writes, const char *key)
 {

@@ -1,7 +1,7 @@
 /* rpc: calls between two nodes, and to oneself: one answer each, whatever happens. */
 #include "core_net.h"
 
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 
 static struct {
     struct rpc_request held; /* when `hold`: the last request, not answered */

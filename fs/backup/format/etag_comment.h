@@ -1,5 +1,6 @@
-/* The origin of a large file is the id of the write that made its contents (vfs/vfs_fingerprint.h).
- * It is archived as a pax comment, so that the restored file keeps its ETag in S3. Pure. */
+/* The origin of a large file is the id of the write that made its contents
+ * (vfs/vfs_content_fingerprint.h). It is archived as a pax comment, so that the restored file keeps
+ * its ETag in S3. Pure. */
 #ifndef TOYSTORE_FS_BACKUP_FORMAT_ETAG_COMMENT_H
 #define TOYSTORE_FS_BACKUP_FORMAT_ETAG_COMMENT_H
 

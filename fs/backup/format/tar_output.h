@@ -7,7 +7,7 @@
 #define TOYSTORE_FS_BACKUP_FORMAT_TAR_OUTPUT_H
 
 #include "base/buf.h"
-#include "client/local_sync.h"
+#include "client/local_file_fsync.h"
 #include "system/trusted_path.h"
 
 enum {

@@ -10,9 +10,9 @@
 #include "backup/restore/extract.h"
 
 #include "base/name_quoting.h"
-#include "backup/restore/bucket_access.h"
+#include "backup/restore/bucket_acl_and_policy.h"
 #include "backup/restore/bucket_restore.h"
-#include "backup/restore/deletions.h"
+#include "backup/restore/incremental_deletion_lists.h"
 #include "backup/restore/source_parent_permissions.h"
 #include "backup/restore/extract_job.h"
 #include "backup/restore/directory_rename_check.h"
@@ -217,7 +217,7 @@ static void add_commit(struct commit *commit, const struct job *job)
 {
     commit->path = base_string(slice_str(job->member->path));
     commit->real_path = base_string(slice_str(job->real_path));
-    /* Asked now, in the archive's order, which costs no temporary space; see path_map.h. */
+    /* Asked now, in the archive's order, which costs no temporary space; see scratch_path_map.h. */
     commit->replaces_directory = path_map_has(&commit->extraction->directories, commit->path) ||
                                  path_map_has(&commit->extraction->placed, commit->path);
     commit->extraction->commits_started++;

@@ -10,7 +10,7 @@
 
 #include "base/waitq.h"
 #include "client/access/unsearchable_parent_dirs.h"
-#include "backup/path_map.h"
+#include "backup/scratch_path_map.h"
 #include "backup/restore/settings_restore.h"
 #include "backup/format/tar_reader.h"
 #include "client/files/blocking_store_io.h"
@@ -71,7 +71,7 @@ struct extraction {
     /* Path of a parent directory that was created without an archive member of its own -> enum
      * implied_state. */
     struct path_map implied;
-    /* S3 bucket name -> state of its ACL and policy (bucket_access.c), for all archives. */
+    /* S3 bucket name -> state of its ACL and policy (bucket_acl_and_policy.c), for all archives. */
     struct path_map buckets;
     /* A directory's real path -> its FILEID, to detect concurrent renames
      * (directory_rename_check.c), for all archives. */

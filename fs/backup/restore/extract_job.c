@@ -2,15 +2,15 @@
 #include "backup/restore/extract_job.h"
 
 #include "base/name_quoting.h"
-#include "backup/restore/bucket_access.h"
+#include "backup/restore/bucket_acl_and_policy.h"
 #include "backup/restore/bucket_restore.h"
-#include "backup/restore/deletions.h"
+#include "backup/restore/incremental_deletion_lists.h"
 #include "backup/restore/implied_directories.h"
 #include "backup/restore/directory_rename_check.h"
 
 #include "client/spill_file.h"
 #include "fs/core/store/acl.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 
 #include <stdio.h>
 #include <stdlib.h>

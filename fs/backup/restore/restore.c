@@ -4,9 +4,9 @@
 #include "backup/restore/restore.h"
 
 #include "base/name_quoting.h"
-#include "backup/restore/bucket_access.h"
+#include "backup/restore/bucket_acl_and_policy.h"
 #include "backup/restore/bucket_restore.h"
-#include "backup/restore/chain_position_record.h"
+#include "backup/restore/incremental_chain_position.h"
 #include "backup/restore/source_parent_permissions.h"
 #include "backup/restore/implied_directories.h"
 #include "backup/restore/directory_rename_check.h"

@@ -1,12 +1,12 @@
-/* toystore backup; see backup.h. rescan_until_stable.h writes the archive, and index_file.h has the
- * order in which the archive and the index become durable. */
+/* toystore backup; see backup.h. rescan_until_stable.h writes the archive, and
+ * incremental_index_file.h has the order in which the archive and the index become durable. */
 #include "backup/write/backup.h"
 
 #include "client/access/parent_permissions.h"
 #include "backup/format/incremental_chain.h"
-#include "backup/write/index_file.h"
+#include "backup/write/incremental_index_file.h"
 #include "backup/write/rescan_until_stable.h"
-#include "client/settings/job_outcome_record.h"
+#include "client/settings/backup_mirror_outcome.h"
 #include "client/losses/backup_mirror_loss_guard.h"
 #include "client/settings/snapshots.h"
 #include "client/spill_file.h"
@@ -15,7 +15,7 @@
 
 #include "base/name_quoting.h"
 #include "fs/core/store/keys.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "rules/key.h"
 #include "vfs/tar_pax_header.h"
 #include "verdict/backup_mirror_failures.h"

@@ -10,7 +10,7 @@
 #include "client/spill_file.h"
 
 #include "vfs/tar_pax_header.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 #include "backup/format/tar_output.h"
 #include "client/client.h"
 #include "client/progress.h"
-#include "backup/write/index.h"
-#include "backup/path_map.h"
+#include "backup/write/incremental_index.h"
+#include "backup/scratch_path_map.h"
 #include "backup/write/tree_scan.h"
 #include "backup/directory_settings.h"
 

@@ -4,7 +4,7 @@
 
 #include "backup/write/path_table_join.h"
 #include "client/settings/snapshots.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <stdlib.h>
 

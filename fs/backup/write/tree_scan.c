@@ -4,7 +4,7 @@
 #include "client/settings/snapshot_omissions.h"
 #include "client/overlay/mirror_overlay.h"
 #include "client/spill_file.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "fs/core/store/fs_priv.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_handle.h"

@@ -4,7 +4,7 @@
 #include "client/connection/cluster_version.h"
 #include "cli/columns.h"
 #include "cli/parse/admin_log_numbers.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "cli/parse/time_and_duration.h"
 
 #include "base/json.h"

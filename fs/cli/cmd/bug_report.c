@@ -8,7 +8,7 @@
 #include "cli/columns.h"
 #include "cli/json_file_names.h"
 #include "cli/report/bundle.h"
-#include "cli/report/collect.h"
+#include "cli/report/bug_report_collectors.h"
 #include "secret/secrets.h"
 
 #include <jansson.h>

@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/health/health.h"
 #include "client/wait_messages.h"
 #include "cli/watch.h"

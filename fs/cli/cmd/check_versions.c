@@ -7,8 +7,8 @@
 #include "cli/cmd/check_versions.h"
 
 #include "base/external_sorter.h"
-#include "client/walks/version_walk.h"
-#include "client/walks/walk.h"
+#include "client/walks/object_version_walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "fs/core/store/keys.h"
 #include "io/temporary_file.h"
 #include "vfs/vfs_hidden_bucket_dirs.h"

@@ -3,13 +3,13 @@
  * are right. */
 #include "cli/cli.h"
 #include "cli/columns.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 
 #include "base/clock.h"
 #include "base/utc_format.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "vfs/trusted_expiry_clock.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "verdict/verdict.h"
 
 #include <jansson.h>

@@ -8,7 +8,7 @@
 #include "cli/cmd/repair.h"
 #include "cli/cmd/status.h"
 #include "wire/messages.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>

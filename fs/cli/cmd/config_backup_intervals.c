@@ -4,7 +4,7 @@
 
 #include "base/name_quoting.h"
 #include "client/health/health.h"
-#include "client/settings/job_outcome_record.h"
+#include "client/settings/backup_mirror_outcome.h"
 #include "client/settings/setting_update.h"
 #include "cli/parse/time_and_duration.h"
 #include "options/mistyped_values.h"

@@ -1,7 +1,7 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
 #include "cli/cli.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/connection/cluster_version.h"
 #include "client/health/health.h"
 #include "client/settings/erasure_stripe.h"

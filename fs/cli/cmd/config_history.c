@@ -3,7 +3,7 @@
 #include "cli/cmd/config_history.h"
 
 #include "cli/columns.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "client/settings/snapshot_settings.h"
 #include "options/mistyped_values.h"
 #include "vfs/mirror_snapshot_name.h"

@@ -2,8 +2,8 @@
  * (core/move/quorum_change.h). */
 #include "cli/cmd/config_quorum.h"
 
-#include "client/settings/change_log.h"
-#include "fs/core/store/report_decode.h"
+#include "client/settings/admin_change_log.h"
+#include "fs/core/store/json_report_decode.h"
 #include "wire/messages.h"
 #include "wire/reports.h"
 

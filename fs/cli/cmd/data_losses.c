@@ -1,7 +1,7 @@
 /* toystore losses: lists the losses of acknowledged data, or acknowledges those up to a number. A
  * loss that arrives or grows after a listing has a higher number than any in that listing. */
 #include "cli/cli.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/losses/backup_mirror_loss_guard.h"
 #include "client/losses/unrecorded_losses.h"
 #include "client/losses/loss_record.h"

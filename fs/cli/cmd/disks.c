@@ -4,11 +4,11 @@
 #include "client/progress.h"
 #include "cli/cli.h"
 #include "cli/json_file_names.h"
-#include "client/size.h"
-#include "client/settings/change_log.h"
+#include "client/size_parser.h"
+#include "client/settings/admin_change_log.h"
 #include "client/wait_messages.h"
 #include "cli/render.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
 #include "client/settings/erasure_stripe.h"
 
 #include "client/connection/cluster_version.h"
-#include "client/walks/version_walk.h"
-#include "client/walks/walk.h"
+#include "client/walks/object_version_walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "cli/cmd/du_sums.h"
 #include "cli/columns.h"
 #include "cli/json_file_names.h"

@@ -15,7 +15,7 @@
 #include "cli/cmd/history_forget_mirror_staging.h"
 #include "cli/cmd/history_forget_trash.h"
 #include "cli/cmd/history_forget_s3_versions.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>

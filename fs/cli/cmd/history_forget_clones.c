@@ -3,7 +3,7 @@
 
 #include "base/name_quoting.h"
 #include "client/wait_messages.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "vfs/vfs_handle.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 #include "vfs/vfs_trash.h"

@@ -5,7 +5,7 @@
 
 #include "client/files/clone_source_files.h"
 #include "client/files/real_path.h"
-#include "client/walks/version_walk.h"
+#include "client/walks/object_version_walk.h"
 #include "client/wait_messages.h"
 #include "fs/core/store/keys.h"
 #include "rules/key.h"

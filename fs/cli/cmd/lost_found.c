@@ -140,7 +140,7 @@ static bool relist(struct repair *repair, struct slice key, struct toystore_vers
     return is_put;
 }
 
-/* The steps of a link (chunks/links.c): list the name, put it, and put the record again. */
+/* The steps of a link (chunks/hard_links.c): list the name, put it, and put the record again. */
 static bool adopt_file(struct repair *repair, const struct check_finding *finding,
                        struct slice *ret_key)
 {

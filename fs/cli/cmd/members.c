@@ -7,10 +7,10 @@
 #include "base/name_quoting.h"
 #include "base/utf8.h"
 #include "client/connection/remote.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "cli/json_file_names.h"
 #include "cli/render.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <jansson.h>
 #include <stdio.h>

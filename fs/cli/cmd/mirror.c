@@ -2,7 +2,7 @@
 #include "mirror/mirror.h"
 #include "cli/cli.h"
 #include "client/overlay/mirror_source_identity.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #include <unistd.h>
 

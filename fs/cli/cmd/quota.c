@@ -7,7 +7,7 @@
 #include "client/connection/cluster_version.h"
 #include "client/files/directory_identity.h"
 #include "client/settings/quotas.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "options/mistyped_values.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #define TOYSTORE_CLI_CMD_QUOTA_H
 
 #include "cli/cli.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <jansson.h>
 

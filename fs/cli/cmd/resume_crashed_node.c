@@ -2,7 +2,7 @@
  * until it has. The node refuses if that could lose an fsynced write
  * (protocol/recovery.md#ways-to-recover). */
 #include "cli/cli.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/health/health.h"
 #include "client/wait_messages.h"
 

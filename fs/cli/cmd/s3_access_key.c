@@ -2,7 +2,7 @@
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
 #include "base/stdout_errors.h"
 #include "cli/cli.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/files/lookup.h"
 #include "client/settings/setting_update.h"
 #include "client/settings/snapshot_settings.h"

@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "cli/columns.h"
 #include "cli/secret_permission_error.h"
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 #include "secret/certificate.h"
 
 #include <fcntl.h>

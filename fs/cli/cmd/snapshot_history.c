@@ -3,13 +3,13 @@
  * in use and the current version. */
 #include "client/files/file_version.h"
 #include "cli/snapshot_time.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "client/settings/snapshot_settings.h"
 #include "cli/cmd/undelete.h"
 #include "cli/columns.h"
 #include "cli/json_file_names.h"
 #include "rules/content_version.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <jansson.h>
 #include <stdio.h>

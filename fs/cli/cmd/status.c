@@ -9,7 +9,7 @@
 #include "cli/rebalance_progress_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "client/wait_messages.h"
 #include "base/clock.h"
 #include "base/utf8.h"

@@ -15,9 +15,9 @@
 #include "client/interrupt.h"
 #include "client/progress.h"
 #include "client/spill_file.h"
-#include "client/walks/version_walk.h"
+#include "client/walks/object_version_walk.h"
 #include "client/wait_messages.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "vfs/vfs_storage_class_conversion.h"
 
 #include <inttypes.h>

@@ -7,7 +7,7 @@
 #include "cli/cmd/top_rates.h"
 #include "cli/columns.h"
 #include "cli/json_file_names.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #include <jansson.h>
 #include <stdio.h>

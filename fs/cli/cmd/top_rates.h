@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CLI_CMD_TOP_RATES_H
 #define TOYSTORE_CLI_CMD_TOP_RATES_H
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 enum { TOP_BUCKETS = 32 };
 enum top_counter { OPERATIONS, FAILURES, READ_BYTES, WRITTEN_BYTES, TOOK_US, COUNTERS };

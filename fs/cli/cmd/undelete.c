@@ -8,7 +8,7 @@
 #include "cli/json_file_names.h"
 #include "cli/snapshot_time.h"
 #include "client/interrupt.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <inttypes.h>
 #include <jansson.h>

@@ -5,7 +5,7 @@
  * node has accepted the request, the cluster completes the activation without this command. */
 #include "cli/cli.h"
 #include "cli/cmd/upgrade_print.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/wait_messages.h"
 
 #include <stdio.h>

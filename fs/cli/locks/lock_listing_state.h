@@ -19,7 +19,7 @@
 #include "fs/core/locks/table.h"
 #include "rules/key.h"
 #include "wire/messages.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 /* A mount's list of its locked files, as the child process that queried the mount passes it on. */
 #define FIELDS_holder_answer(F) F(OPTIONAL, BYTES, mount) F(REQUIRED, locked_file_info_list, files)

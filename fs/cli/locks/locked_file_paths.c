@@ -7,7 +7,7 @@
 #include "cli/locks/lock_listing_state.h"
 #include "client/files/lookup.h"
 #include "client/wait_messages.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "vfs/vfs_handle.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * shortened. */
 #include "cli/parse/admin_log_numbers.h"
 
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "cli/parse/time_and_duration.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_CLI_REPORT_BUNDLE_H
 #define TOYSTORE_CLI_REPORT_BUNDLE_H
 
-#include "cli/report/collected_items.h"
+#include "cli/report/bug_report_facts.h"
 
 #define BUNDLE_NOTICE                                                                              \
     "The report has no secrets, keys or file contents. Its logs and reports may contain file "     \

@@ -3,10 +3,10 @@
  * member is then asked directly, so its reports need neither a quorum nor another member. */
 #include "base/map.h"
 #include "cli/command.h"
-#include "cli/report/collect.h"
+#include "cli/report/bug_report_collectors.h"
 #include "client/health/member_list.h"
 #include "secret/credentials.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <ctype.h>
 #include <jansson.h>

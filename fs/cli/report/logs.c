@@ -2,7 +2,7 @@
  * syslog, and from a file that is the standard error of a running process. "Recent" is a size and
  * not a time, because the clock may be what is wrong. */
 #include "cli/parse/redact.h"
-#include "cli/report/collect.h"
+#include "cli/report/bug_report_collectors.h"
 
 #include <fcntl.h>
 #include <stdio.h>

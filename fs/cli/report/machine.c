@@ -2,7 +2,7 @@
  * kernel sees it. */
 #include "base/text_file.h"
 #include "cli/local_path.h"
-#include "cli/report/collect.h"
+#include "cli/report/bug_report_collectors.h"
 #include "startup/upgrade_hold_file.h"
 #include "system/release.h"
 

@@ -6,7 +6,7 @@
 #include "base/text_file.h"
 #include "cli/syscall_timeout.h"
 #include "cli/parse/redact.h"
-#include "cli/report/collect.h"
+#include "cli/report/bug_report_collectors.h"
 #include "secret/secrets.h"
 
 #include <limits.h>

@@ -7,7 +7,7 @@
 #include "client/connection/dial.h"
 #include "client/connection/results.h"
 #include "client/wait_messages.h"
-#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/snapshot_view_backend.h"
 
 #include "secret/credentials.h"
 

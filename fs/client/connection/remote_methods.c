@@ -2,7 +2,7 @@
 #include "client/connection/remote_priv.h"
 
 #include "client/connection/results.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "wire/session_start_day.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "client/connection/unfinished_cleanups.h"
 
 #include "client/connection/remote_priv.h"
-#include "fs/core/requests/cleanup_retry.h"
+#include "fs/core/requests/file_cleanup_retry.h"
 #include "embed/node_pending_cleanups.h"
 #include "system/trusted_path.h"
 

@@ -1,5 +1,6 @@
-/* unfinished_cleanups: the unfinished cleanups of a command (fs/core/store/pending_cleanups.h). If
- * its node stops right after a removal, the command leaves the rest in the spool of this machine.
+/* unfinished_cleanups: the unfinished cleanups of a command
+ * (fs/core/store/pending_file_cleanups.h). If its node stops right after a removal, the command
+ * leaves the rest in the spool of this machine.
  */
 #ifndef TOYSTORE_FS_CLIENT_CONNECTION_UNFINISHED_CLEANUPS_H
 #define TOYSTORE_FS_CLIENT_CONNECTION_UNFINISHED_CLEANUPS_H

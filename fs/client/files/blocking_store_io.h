@@ -9,8 +9,8 @@
 #include "client/client.h"
 #include "tree/paths.h"
 #include "client/connection/remote.h"
-#include "fs/core/store/backend_snapshot.h"
-#include "vfs/owned_call_result.h"
+#include "fs/core/store/snapshot_view_backend.h"
+#include "vfs/call_result_copy.h"
 
 /* The longest delay between a mount's change of a directory entry and its update of that
  * directory's times, while the cluster is healthy. */

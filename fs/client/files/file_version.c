@@ -6,7 +6,7 @@
 #include "client/files/blocking_store_io.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/key.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 #include "vfs/vfs_handle.h"
 
 struct answer {

@@ -17,7 +17,8 @@ struct file_version {
     enum toystore_kind kind;
     /* The file's attributes, from its file record if it has one. */
     struct toystore_attributes attributes;
-    struct hash128 fingerprint; /* hash that identifies the contents (vfs/vfs_fingerprint.h) */
+    struct hash128
+        fingerprint; /* hash that identifies the contents (vfs/vfs_content_fingerprint.h) */
     /* Version of the directory entry; in the current data, also of a deleted entry. */
     struct op_id name_op;
     struct op_id record_op; /* version of the file record; zero if the file has none */

@@ -1,8 +1,8 @@
 /* Reads the trash list; see trash_list_reader.h. */
 #include "client/files/trash_list_reader.h"
 
-#include "fs/core/store/internal_record.h"
-#include "vfs/vfs_atomic_install.h"
+#include "fs/core/store/internal_record_io.h"
+#include "vfs/vfs_file_install.h"
 
 static void reading_on_read(void *arg, int error, const char *why, struct slice value)
 {

@@ -2,7 +2,7 @@
 #include "client/health/member_list.h"
 
 #include "core/swim/member_gossip.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>

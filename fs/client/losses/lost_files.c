@@ -11,7 +11,7 @@
 #include "fs/core/store/keys.h"
 #include "rules/lost_data_id_list.h"
 #include "rules/torn_files.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * members, as the report "cluster". A node of an earlier release can only give its own. */
 #include "client/losses/unrecorded_losses.h"
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,10 +4,10 @@
 #include "client/overlay/mirror_journal.h"
 #include "client/overlay/mirror_source_identity.h"
 #include "client/overlay/mirror_state_names.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdlib.h>

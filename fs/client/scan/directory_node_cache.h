@@ -1,11 +1,12 @@
-/* The vfs nodes of some directories of a tree (tree/tree.h), by the numbers of their entries.
+/* The vfs nodes of some directories of a tree (tree/directory_tree_table.h), by the numbers of
+ * their entries.
  *
  * A node takes memory, so a large tree cannot keep one for each directory. A directory that is not
  * cached is looked up again, one name at a time, from its nearest ancestor that is. */
 #ifndef TOYSTORE_FS_CLIENT_SCAN_DIRECTORY_NODE_CACHE_H
 #define TOYSTORE_FS_CLIENT_SCAN_DIRECTORY_NODE_CACHE_H
 
-#include "tree/tree.h"
+#include "tree/directory_tree_table.h"
 
 enum { NODE_CACHE_SIZE = 1021, NODE_CACHE_RESULTS = 4 };
 

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CLIENT_SCAN_FILE_COMPARISON_H
 #define TOYSTORE_FS_CLIENT_SCAN_FILE_COMPARISON_H
 
-#include "client/scan/range_comparison.h"
+#include "client/scan/file_content_comparison.h"
 
 struct findings {
     bool contents_differ; /* true if the data, or a symbolic link's target, differs */

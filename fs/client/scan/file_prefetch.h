@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CLIENT_SCAN_FILE_PREFETCH_H
 #define TOYSTORE_FS_CLIENT_SCAN_FILE_PREFETCH_H
 
-#include "client/scan/range_comparison.h"
+#include "client/scan/file_content_comparison.h"
 
 enum { INSPECTOR_CALLS_MAX = 32 };
 

@@ -1,5 +1,6 @@
 /* A *scanned tree* is a directory in one snapshot, or as it is now (*live*): blocking access to its
- * files, and the table (tree/tree.h) that scanned_tree_scan() fills in spill_space().
+ * files, and the table (tree/directory_tree_table.h) that scanned_tree_scan() fills in
+ * spill_space().
  *
  * The functions of this directory return only if they have succeeded, unless they say otherwise;
  * see client/fatal_exit.h. The caller calls run_watch_spill() first. */
@@ -12,14 +13,14 @@
 #include "client/fatal_exit.h"
 #include "client/scan/directory_node_cache.h"
 #include "client/spill_file.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "tree/scratch_file_buffer.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 /* How to handle a file that cannot be read although the cluster answers. */
 enum scanned_tree_damage {
     DAMAGE_STOPS,
-    /* Exit, even if a comparison could count the file as different (range_comparison.h). */
+    /* Exit, even if a comparison could count the file as different (file_content_comparison.h). */
     DAMAGE_STOPS_COMPARISON,
     /* Exit, and have the owner release the snapshot, or later runs would fail too. */
     DAMAGE_RELEASES,

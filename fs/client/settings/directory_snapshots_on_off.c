@@ -3,7 +3,7 @@
  * after a failure, another run changes the rest. */
 #include "client/settings/directory_snapshots_on_off.h"
 
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "vfs/vfs_snapshot_exclusion.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Reads the stripe from the report "ring"; see erasure_stripe.h. */
 #include "client/settings/erasure_stripe.h"
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 static struct stripe stripe_of(const struct layout_info *layout)
 {

@@ -2,9 +2,9 @@
 #include "client/settings/mirror_sources.h"
 
 #include "client/connection/cluster_version.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "vfs/mirror_snapshot_name.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "client/files/directory_identity.h"
 #include "client/settings/quota_usage.h"
 #include "client/settings/setting_update.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 #include "client/wait_messages.h"
 #include "rules/key.h"
 

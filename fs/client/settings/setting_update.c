@@ -3,7 +3,7 @@
 #include "client/settings/setting_update.h"
 
 #include "client/connection/remote_priv.h"
-#include "fs/core/store/record_update.h"
+#include "fs/core/store/record_compare_and_swap.h"
 
 enum { SETTING_TRIES_MAX = 50 };
 

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "client/client.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 
 /* Reads the record, and returns its version (zero: no record) and its encoded new value. Returns
  * false, after setting client->exit_status, if nothing is to be written. */

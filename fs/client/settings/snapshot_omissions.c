@@ -1,7 +1,7 @@
 /* Reports what an automatic snapshot omits; see snapshot_omissions.h. */
 #include "client/settings/snapshot_omissions.h"
 
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 
 bool snapshot_is_complete(struct remote *remote, uint64_t time_us)
 {

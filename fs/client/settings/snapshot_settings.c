@@ -5,7 +5,7 @@
 
 #include "client/settings/snapshots.h"
 #include "rules/key.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "fs/core/store/snapshot_requests.h"
 
 #include <stdio.h>

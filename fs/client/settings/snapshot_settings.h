@@ -4,7 +4,7 @@
 #define TOYSTORE_FS_CLIENT_SETTINGS_SNAPSHOT_SETTINGS_H
 
 #include "client/client.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/connection/cluster_version.h"
 #include "rules/snapshot_settings_edit.h"
 

@@ -7,9 +7,9 @@
 
 #include "client/settings/snapshot_settings.h"
 #include "client/wait_messages.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "fs/core/store/snapshot_requests.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "tree/trash_snapshot.h"
 
 #include <stdio.h>

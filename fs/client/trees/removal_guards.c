@@ -4,7 +4,7 @@
 #include "client/settings/snapshot_settings.h"
 #include "client/trees/mirror_overlap.h"
 #include "client/wait_messages.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 #include "fs/core/store/keys.h"
 #include "rules/hidden_bucket_dirs.h"
 #include "vfs/bucket_settings.h"

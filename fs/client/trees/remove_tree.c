@@ -15,10 +15,10 @@
 #include "client/wait_messages.h"
 #include "core/state/chunk_body_types.h"
 #include "fs/core/store/fs_priv.h"
-#include "fs/core/store/report_decode.h"
-#include "rules/delegation.h"
+#include "fs/core/store/json_report_decode.h"
+#include "rules/directory_delegation.h"
 #include "tree/trash_job.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trash.h"
 
 #include <stdio.h>

@@ -4,8 +4,8 @@
  * because the missing name would not get the snapshot's version. */
 #include "client/trees/undelete_priv.h"
 
-#include "client/walks/walk.h"
-#include "vfs/vfs_fingerprint.h"
+#include "client/walks/blocking_tree_walk.h"
+#include "vfs/vfs_content_fingerprint.h"
 
 /* One name of a file, as far as a comparison needs it. */
 struct sample {

@@ -11,7 +11,7 @@
 #include "client/settings/snapshot_settings.h"
 #include "client/spill_file.h"
 #include "client/trees/undelete_source.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "client/settings/snapshots.h"
 #include "client/wait_messages.h"
 #include "fs/core/store/fs_priv.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "tree/trash_list.h"
 #include "tree/trash_snapshot.h"
 #include "vfs/vfs_trash.h"

@@ -1,7 +1,7 @@
 /* A queue of directories; see directory_queue.h. */
 #include "client/walks/directory_queue.h"
 
-#include "vfs/versions/repair_helpers.h"
+#include "vfs/versions/version_store_maintenance.h"
 
 #include <stdio.h>
 #include <stdlib.h>

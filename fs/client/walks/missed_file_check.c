@@ -15,7 +15,7 @@
 #include "base/hash.h"
 #include "base/external_sorter.h"
 #include "client/spill_file.h"
-#include "client/walks/walk.h"
+#include "client/walks/blocking_tree_walk.h"
 
 #include <stdlib.h>
 

@@ -123,7 +123,7 @@ struct change_feed {
     /* ---- handover state ---- */
 
     /* wall time at which the feed was paused for a handover to a new process
-     * (changes_missed_during_handover.h); 0: it is not paused */
+     * (changes_during_mount_handover.h); 0: it is not paused */
     int64_t paused_ns;
     /* key prefix -> listing of a watched directory, to pass to the mount's next process */
     struct map baselines;
@@ -154,7 +154,7 @@ struct watched_file {
     unsigned hops; /* consecutive renames that were followed without finding the file */
 };
 
-/* ---- subscribe.c ---- */
+/* ---- directory_subscriptions.c ---- */
 /* Returns the subscription state of the directory that contains `key`; NULL if the feed does not
  * subscribe to that directory. */
 const struct followed *followed_of(const struct change_feed *feed, struct slice key);
@@ -196,7 +196,7 @@ void reported_remember(struct change_feed *feed, const struct event *event);
 void events_resume(struct change_feed *feed);
 void classify_free(struct change_feed *feed);
 
-/* ---- changes_missed_during_handover.c ---- */
+/* ---- changes_during_mount_handover.c ---- */
 /* Queues the changes that a newly subscribed directory has had while the mount passed from the
  * previous process to this one. Returns false if the directory must still be listed for recent
  * changes. */

@@ -3,7 +3,7 @@
  * Several replicas notify each change, possibly before it is chosen, and a later change may have
  * followed. So the entry is read with an ordinary get. Changes between two reads merge into one. */
 #include "fs/core/changes/change_feed_priv.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/rename_intent.h"
 #include "rules/content_version.h"
 

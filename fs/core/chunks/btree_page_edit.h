@@ -1,10 +1,10 @@
-/* btree_page_edit: applies sorted edits to a tree of pages (chunks/page_tree.h), one range of keys
- * at a time. Each such *round* needs only a bounded number of pages in memory. It replaces the
- * pages that change, and their ancestors, and begins to upload the new ones. */
+/* btree_page_edit: applies sorted edits to a tree of pages (chunks/extent_page_btree.h), one range
+ * of keys at a time. Each such *round* needs only a bounded number of pages in memory. It replaces
+ * the pages that change, and their ancestors, and begins to upload the new ones. */
 #ifndef TOYSTORE_FS_CORE_CHUNKS_BTREE_PAGE_EDIT_H
 #define TOYSTORE_FS_CORE_CHUNKS_BTREE_PAGE_EDIT_H
 
-#include "fs/core/chunks/page_tree.h"
+#include "fs/core/chunks/extent_page_btree.h"
 #include "fs/core/chunks/segments.h"
 
 /* A half-open range of B-tree keys: [from, until). */

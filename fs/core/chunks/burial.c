@@ -1,5 +1,5 @@
 /* burial: the cleanup after an unlink. Drops from a file record the names that no longer refer to
- * it (chunks/links.c has the rules). If none is left, deletes the record, and then its chunks
+ * it (chunks/hard_links.c has the rules). If none is left, deletes the record, and then its chunks
  * (chunks/reclaim.c). For a name in a link bucket, all of this happens to the bucket, and if the
  * bucket is deleted, to the record, of which the bucket is a name.
  *
@@ -13,15 +13,16 @@
  * is conditional. After a conflict the cleanup reads it again and waits for no batch, or a writer
  * on another mount would win every time.
  *
- * A cleanup that fails leaves its names in the notes of the process (store/pending_cleanups.h). */
+ * A cleanup that fails leaves its names in the notes of the process
+ * (store/pending_file_cleanups.h). */
 #include "fs/core/chunks/deleted_open_file_record.h"
 #include "fs/core/chunks/hard_link_overflow.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/record_chunk_refs.h"
 #include "fs/core/chunks/segments.h"
-#include "fs/core/store/delegation.h"
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/directory_delegation.h"
+#include "fs/core/store/pending_file_cleanups.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CORE_CHUNKS_CHUNK_ID_LIST_H
 #define TOYSTORE_FS_CORE_CHUNKS_CHUNK_ID_LIST_H
 
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/pending_file_cleanups.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_CORE_CHUNKS_DELETED_OPEN_FILE_RECORD_H
 #define TOYSTORE_FS_CORE_CHUNKS_DELETED_OPEN_FILE_RECORD_H
 
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 
 /* Stores a copy of a file record that was just deleted, if a mount has announced the file as open
  * with another content version. The put runs in the background, and counts as a cleanup after an

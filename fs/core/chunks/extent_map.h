@@ -8,7 +8,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 #define TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 
-#include "fs/core/chunks/page_tree.h"
+#include "fs/core/chunks/extent_page_btree.h"
 
 /* Sorted ranges that neither overlap nor adjoin. */
 struct holes {
@@ -120,7 +120,7 @@ void extent_map_pages_synced(struct extent_map *map);
 void extent_map_synced(struct extent_map *map);
 /* If the map lists its extent pages directly, not in a B-tree, pins the cached ones for as long as
  * the map refers to them. An older release that takes over the mount needs them in the saved state
- * (chunks/extent_map_handover.h). */
+ * (chunks/extent_map_mount_handover.h). */
 void extent_map_keep_pages(struct extent_map *map);
 
 #endif

@@ -39,7 +39,7 @@ struct file_record {
     struct slice *names;
     size_t name_count;
     size_t sure_count;       /* so many of the first names refer to the file; the others may
-                                (chunks/links.h) */
+                                (chunks/hard_links.h) */
     struct file_page *pages; /* of the extent tree, then of the usage tree */
     size_t page_count, usage_page_count;
     bool is_indexed;

@@ -6,7 +6,7 @@
  * too, that all it names is durable: a file that was opened again is synced like one that was never
  * closed, however large it is.
  *
- * Enters from requests/fsync.c, content/publish_record.c, rename/file.c; leaves to
+ * Enters from requests/fsync.c, content/publish_file_record.c, rename/file.c; leaves to
  * store/submit.c. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/extent_page_walk.h"

@@ -1,6 +1,6 @@
 /* hard_link_overflow: changes a name that is listed in a link bucket instead of the file record
  * (see chunks/hard_link_overflow.h). Each step changes one list, the record's or the bucket's,
- * through chunks/links.c. */
+ * through chunks/hard_links.c. */
 #include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/segments.h"

@@ -2,7 +2,7 @@
  * 100 names. Each further name is hashed into one of up to 128 buckets, so adding or removing it
  * costs no more than the hundredth did.
  *
- * The file record treats a bucket as one more name, under the same rules (chunks/links.c): the
+ * The file record treats a bucket as one more name, under the same rules (chunks/hard_links.c): the
  * bucket is listed, then put, and then the record is put again. It refers to the file for as long
  * as it exists. A bucket is also a record itself: it lists names, marks those that are in doubt,
  * and is deleted with its last name. A name is either in the file record or in its bucket.
@@ -14,7 +14,7 @@
 #ifndef TOYSTORE_FS_CORE_CHUNKS_HARD_LINK_OVERFLOW_H
 #define TOYSTORE_FS_CORE_CHUNKS_HARD_LINK_OVERFLOW_H
 
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 
 enum {
     NAMES_IN_RECORD = 100, /* further names go into buckets */
@@ -29,7 +29,7 @@ struct last_bucket {
     struct blob *value;
 };
 
-/* ---- shared by chunks/links.c, chunks/burial.c and chunks/hard_link_overflow.c ---- */
+/* ---- shared by chunks/hard_links.c, chunks/burial.c and chunks/hard_link_overflow.c ---- */
 
 /* Returns true if the name `key` belongs in a link bucket (an overflow list of hard links) instead
  * of the file record. Set `comes` if the name may be new, and so may need a new bucket. */

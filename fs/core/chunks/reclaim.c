@@ -14,11 +14,11 @@
  * Remains wait in a heap until they are due, and then in a queue for their next request, so no
  * event walks the whole backlog. One SYNC serves many files. If deletion falls behind, the calls
  * that make garbage are delayed (reclaim_throttle.h). If that does not help, because requests hang
- * or fail, remains beyond RECLAIM_OVERDUE_MAX become notes (store/pending_cleanups.h).
+ * or fail, remains beyond RECLAIM_OVERDUE_MAX become notes (store/pending_file_cleanups.h).
  *
- * Enters from content/publish_record.c (a record was replaced) and chunks/burial.c (it was
+ * Enters from content/publish_file_record.c (a record was replaced) and chunks/burial.c (it was
  * deleted); leaves to store/submit.c. */
-#include "fs/core/chunks/extent_map_handover.h"
+#include "fs/core/chunks/extent_map_mount_handover.h"
 #include "fs/core/chunks/reclaim_priv.h"
 
 #include <stdlib.h>

@@ -53,7 +53,7 @@ void reclaim_note_all(struct fs *fs);
 /* While reclamation is held, it starts no request. */
 void reclaim_hold(struct fs *fs, bool is_held);
 /* Passes the chunks that wait for their deletion in the state of a handover
- * (store/handover_serialization.h). Reclamation must be held, and have no request in flight. */
+ * (store/mount_handover_encoding.h). Reclamation must be held, and have no request in flight. */
 struct state_io;
 void reclaim_state(struct state_io *io, struct fs *fs);
 void reclaim_free(struct fs *fs);

@@ -1,6 +1,6 @@
 /* reclaim_backlog: creates, indexes and frees `struct remains`, the garbage chunks and pages of
  * replaced file versions, and serializes them for a handover. It sends no request. */
-#include "fs/core/chunks/extent_map_handover.h"
+#include "fs/core/chunks/extent_map_mount_handover.h"
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/reclaim_priv.h"
 

@@ -2,7 +2,7 @@
  * stores the garbage that cannot be deleted yet in garbage lists, for the collector
  * (protocol/open-files.md#reclaiming). */
 #include "fs/core/chunks/reclaim_priv.h"
-#include "fs/core/open/gc_wakeup.h"
+#include "fs/core/open/garbage_collector_wakeup.h"
 
 #include <stdlib.h>
 

@@ -142,7 +142,7 @@ void remains_add_piece(struct remains *remains, struct leftover_piece name);
 void remains_note_garbage(const struct remains *remains);
 void remains_forget_garbage(struct remains *remains);
 /* Frees `remains`. Its undeleted chunks and pages become pending cleanups, which
- * requests/cleanup_retry.c retries. */
+ * requests/file_cleanup_retry.c retries. */
 void remains_free(struct remains *remains);
 /* Saves or restores a file's pending chunk deletions for a handover to a new process. None may be
  * in flight. */

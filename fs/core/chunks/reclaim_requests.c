@@ -7,7 +7,7 @@
 #include "fs/core/chunks/reclaim_priv.h"
 #include "fs/core/chunks/record_chunk_refs.h"
 
-#include "rules/get_result_timestamp.h"
+#include "rules/read_result_snapshot_stamp.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_FS_CORE_CLASSES_STORAGE_CLASSES_H
 #define TOYSTORE_FS_CORE_CLASSES_STORAGE_CLASSES_H
 
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 
 void classes_new(struct fs *fs);
 void classes_free(struct fs *fs);

@@ -1,7 +1,7 @@
 /* export_confinement: see export_confinement.h. A check tries one name of its file after the other:
  * it reads the entry, and walks up from the entry's directory (confine/ancestor_walk.c). */
 #include "fs/core/confine/export_confinement_priv.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/identity/find_by_id.h"
 
 #include "base/hash.h"

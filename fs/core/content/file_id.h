@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CONTENT_FILE_ID_H
 #define TOYSTORE_FS_CONTENT_FILE_ID_H
 
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 
 /* Returns a new FILEID for a file that takes the place of `old`. The id is transient (left out of
  * automatic snapshots) if `old` is. */

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CORE_CONTENT_PACK_SMALL_WRITES_H
 #define TOYSTORE_FS_CORE_CONTENT_PACK_SMALL_WRITES_H
 
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 
 struct pack {
     struct content *content;

@@ -2,7 +2,7 @@
  *
  * An append has no final offset until it is published: if another mount appends first, it moves. A
  * program that follows the file would then read it twice, and miss the other mount's data. */
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
  * little data becomes patches in the file record; more is uploaded as chunks. Also has the step
  * that rewrites sparse chunks (chunks/compaction.h). */
 #include "fs/core/content/pack_small_writes.h"
-#include "fs/core/content/publish.h"
+#include "fs/core/content/publish_file_changes.h"
 
 /* With more patches, their overhead is no longer small compared with their data. */
 enum { PATCHES_MAX = 256 };

@@ -1,10 +1,10 @@
 /* publish_dir_entry: the publication step that puts a file's directory entry: the whole of an
  * inline file, or a reference to the file record. Also handles a conflict at that name. */
-#include "fs/core/chunks/links.h"
-#include "fs/core/content/publish.h"
+#include "fs/core/chunks/hard_links.h"
+#include "fs/core/content/publish_file_changes.h"
 #include "fs/core/entries/dentry_read.h"
-#include "fs/core/store/delegation.h"
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/directory_delegation.h"
+#include "fs/core/store/pending_file_cleanups.h"
 #include "fs/core/store/xattr_list.h"
 
 #include <stdlib.h>
@@ -305,9 +305,8 @@ static void handle_missing_file(struct publication *publication)
 {
     struct fs *fs = publication->fs;
     const struct content *content = publication->content;
-    if (!op_equal(
-            &content->file,
-            &content->base.file)) { /* the record is another file's; see content/publish_record.c */
+    if (!op_equal(&content->file, &content->base.file)) { /* the record is another file's; see
+                                                             content/publish_file_record.c */
         publish_end(publication, -EIO);
         return;
     }

@@ -5,9 +5,9 @@
  * while doing so. That delete is conditional on the version of the entry. So the writer first puts
  * each entry again, unchanged: then either the delete fails, or the writer finds the name gone.
  * Only after that does it put the record, without the seal. */
-#include "fs/core/chunks/links.h"
-#include "fs/core/content/publish.h"
-#include "rules/delegation.h"
+#include "fs/core/chunks/hard_links.h"
+#include "fs/core/content/publish_file_changes.h"
+#include "rules/directory_delegation.h"
 
 bool publish_must_renew(const struct publication *publication)
 {

@@ -1,7 +1,7 @@
 /* publish_extent_pages: the publication steps for the pages of a file with many extents. The newest
  * extents stay in the file record, so a change rewrites the record, and only occasionally some
  * pages. The steps also find the chunks and pages that the new version no longer uses. */
-#include "fs/core/content/publish.h"
+#include "fs/core/content/publish_file_changes.h"
 
 #include "rules/content_version.h"
 

@@ -1,7 +1,7 @@
 /* publish_failure: decides whether the changes of a failed publication are kept for another attempt
  * or dropped, and reports the failure. */
 #include "fs/core/content/file_id.h"
-#include "fs/core/content/publish.h"
+#include "fs/core/content/publish_file_changes.h"
 
 #include <stdio.h>
 

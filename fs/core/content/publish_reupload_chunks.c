@@ -5,7 +5,7 @@
  * version are safe.
  *
  * Chunks are uploaded one at a time, because they may be many and may have to be fetched first. */
-#include "fs/core/content/publish.h"
+#include "fs/core/content/publish_file_changes.h"
 
 bool publish_names(struct publication *publication, const struct segment *chunk)
 {

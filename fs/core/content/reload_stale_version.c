@@ -2,7 +2,7 @@
  * loaded one is gone. protocol/open-files.md#what-a-mount-may-assume says for how long a replaced
  * version keeps them. */
 #include "fs/core/chunks/deleted_open_file_record.h"
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 #include "fs/core/entries/dentry_read.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* unpublished_new_files: the files that this mount has created in a directory, and that a timer
  * will publish. Other mounts cannot see their names yet. A held content is left to its owner. */
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 
 #include <stdlib.h>
 

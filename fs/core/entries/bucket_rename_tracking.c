@@ -6,7 +6,7 @@
 #include "fs/core/store/bucket_name.h"
 #include "fs/core/store/bucket_settings_format.h"
 #include "fs/core/store/renamed_locked_buckets.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "fs/core/store/keys.h"
 
 #include "rules/hidden_bucket_dirs.h"

@@ -3,7 +3,7 @@
  * that sibling (a conflicting version). */
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/chunks/hard_link_overflow.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/xattr_list.h"

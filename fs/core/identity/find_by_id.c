@@ -9,7 +9,7 @@
  *      has no record, and a new file at its old name has no forwarding pointer. Usually the file
  *      stays in its directory, as a rotated log does. */
 #include "fs/core/identity/find_by_id.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/identity/inline_file_identity.h"
 

@@ -9,8 +9,8 @@
  *
  * Directories are identified by the key prefix of their entries, which a rename does not change. */
 #include "fs/core/entries/dir_key_prefix.h"
-#include "fs/core/inodes/application_compat.h"
-#include "fs/core/inodes/inode_handover.h"
+#include "fs/core/inodes/application_workarounds.h"
+#include "fs/core/inodes/inode_mount_handover.h"
 
 #include <stdlib.h>
 

@@ -4,12 +4,12 @@
  * An inode stands for a file (FILEID), not for a name: it follows its file through a rename, and
  * all hard links lead to the same inode. A sibling after a network partition has its own inode. So
  * do two inline files that share a FILEID after an interrupted rename; the first that needs a file
- * record gets a new FILEID (content/publish_record.c). */
+ * record gets a new FILEID (content/publish_file_record.c). */
 #ifndef TOYSTORE_FS_INODES_INODE_H
 #define TOYSTORE_FS_INODES_INODE_H
 
 #include "base/slab.h"
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 #include "fs/core/entries/dentry_read.h"
 
 #include <fcntl.h>
@@ -513,7 +513,7 @@ void inode_change(struct inode *inode, const struct change *changes, size_t coun
                   uint32_t thread, void (*done)(void *arg, int error), void *arg);
 
 /* Returns which set-uid and set-gid bits a change of the file by `caller` must clear, as CLEAR_
- * bits (content/change_log.h). */
+ * bits (content/unpublished_change_log.h). */
 unsigned inode_set_id_to_clear(const struct inode *inode, struct fs_caller caller);
 
 /* ---- inodes/dir_times.c: batched updates of directory times; `directory` is a key prefix ---- */
@@ -595,7 +595,7 @@ void second_looks_free(struct fs *fs);
 /* ---- handles ---- */
 struct dir;
 
-/* The evidence that a handle is a shell redirection; see inodes/application_compat.h. */
+/* The evidence that a handle is a shell redirection; see inodes/application_workarounds.h. */
 struct redirection_signs {
     uint64_t program; /* hash of the opener's program name; 0: unknown, or not needed */
     /* true if no close before the first write came from the thread that opened the file */
@@ -642,7 +642,7 @@ struct handle {
     struct dir *dir;
 };
 
-/* ---- inodes/handle.c ---- */
+/* ---- inodes/open_file_handle.c ---- */
 
 /* Creates a handle for one open of the inode. Returns NULL if too many handles are open. */
 struct handle *handle_new(struct inode *inode, int flags);

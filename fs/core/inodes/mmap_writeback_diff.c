@@ -6,7 +6,7 @@
  * twin, and only the differences are written.
  *
  * At TWINS_MAX twins, the kernel's pages are invalidated, and their twins are freed afterwards. */
-#include "fs/core/inodes/inode_handover.h"
+#include "fs/core/inodes/inode_mount_handover.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
  * trip per component. Each directory remembers its last three lookups, and the first step of a path
  * requests those together. */
 #include "fs/core/inodes/inode.h"
-#include "fs/core/store/prefetch.h"
+#include "fs/core/store/metadata_prefetch.h"
 
 enum { STEPS_MAX = 24 };
 

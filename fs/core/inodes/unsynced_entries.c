@@ -3,7 +3,7 @@
  * names are already durable. The list is bounded: by the time it overflows, its oldest names have
  * been synced. The sync names each put, so it fails if a power cut has taken one back. */
 #include "fs/core/chunks/firm.h"
-#include "fs/core/inodes/inode_handover.h"
+#include "fs/core/inodes/inode_mount_handover.h"
 
 enum { UNSYNCED_MS = 30000, UNSYNCED_MAX = 65536 };
 

@@ -5,7 +5,7 @@
  * order, a *streak* counts the opens of a file right after its predecessor. The streak sets the
  * window, and carries over to the next directory, because most directories are small. */
 #include "fs/core/listing/file_prefetch.h"
-#include "fs/core/store/prefetch.h"
+#include "fs/core/store/metadata_prefetch.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* file_prefetch: prefetches the next files of a directory for a program that opens one after the
  * other, as tar, grep -r and a comparison by rsync do. Each open would otherwise wait for a quorum
- * read. The results go into the node's lease cache (store/prefetch.h), so a wrong guess or an
- * outdated listing costs only requests. */
+ * read. The results go into the node's lease cache (store/metadata_prefetch.h), so a wrong guess or
+ * an outdated listing costs only requests. */
 #ifndef TOYSTORE_FS_LISTING_FILE_PREFETCH_H
 #define TOYSTORE_FS_LISTING_FILE_PREFETCH_H
 

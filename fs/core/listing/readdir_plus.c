@@ -10,7 +10,7 @@
  * file is open here, or for a subdirectory, because files could be created in one that is gone. A
  * name that has vanished is never an error: glibc would end the listing there. */
 #include "fs/core/listing/readdir.h"
-#include "fs/core/store/prefetch.h"
+#include "fs/core/store/metadata_prefetch.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
  * The list is the JSON of the "moments" report, which nodes of every release send. */
 #include "fs/core/listing/snapshots.h"
 #include "fs/core/listing/control_directory.h"
-#include "fs/core/store/report_decode.h"
+#include "fs/core/store/json_report_decode.h"
 #include "fs/core/store/snapshot_requests.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* locks: cluster-wide file locks (see locks/locks.h). The requests for a file wait in one queue and
  * are answered in passes (locks/request_state_machine.c). This file has the entry points and the
  * replies. */
-#include "fs/core/inodes/application_compat.h"
+#include "fs/core/inodes/application_workarounds.h"
 #include "fs/core/locks/locks_priv.h"
 
 #include <stdlib.h>

@@ -23,7 +23,8 @@
 enum locks_mode {
     LOCKS_SERVING,
     LOCKS_LISTED, /* each lock is listed in its lock record; only pinned delegations are kept */
-    /* like LOCKS_LISTED, but under a placeholder session, for a handover (locks/handover.h) */
+    /* like LOCKS_LISTED, but under a placeholder session, for a handover
+       (locks/locks_during_mount_handover.h) */
     LOCKS_PARKED
 };
 

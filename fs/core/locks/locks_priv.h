@@ -225,7 +225,7 @@ void lock_decide(struct file_locks *locked);
  * LOCK_RELEASE_MS, those others keep waiting instead. */
 void lock_release(struct file_locks *locked, int error);
 
-/* ---- locks/record.c ---- */
+/* ---- locks/lock_record_io.c ---- */
 /* Reads the lock record, stores other mounts' entries in locked->others, and calls `done`. */
 void lock_read(struct file_locks *locked, void (*done)(struct file_locks *locked, int error));
 /* Writes the newly decided locks (locked->next) to the lock record, unless it already has them. May

@@ -2,8 +2,8 @@
  * waiter needs a grace period starts with the listing. */
 #include "fs/core/open/cluster_open_files.h"
 
-#include "fs/core/open/open_list_scan.h"
-#include "fs/core/open/gc_wakeup.h"
+#include "fs/core/open/open_file_list_scan.h"
+#include "fs/core/open/garbage_collector_wakeup.h"
 #include "fs/core/store/fs_priv.h"
 
 #include <stdlib.h>

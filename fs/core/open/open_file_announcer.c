@@ -2,7 +2,7 @@
  * list is outdated. Opening and closing a file send nothing themselves. */
 #include "fs/core/open/open_file_announcer.h"
 
-#include "fs/core/open/gc_wakeup.h"
+#include "fs/core/open/garbage_collector_wakeup.h"
 
 #include "wire/messages.h"
 

@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_FS_CORE_OPEN_OPEN_FILE_ANNOUNCER_H
 #define TOYSTORE_FS_CORE_OPEN_OPEN_FILE_ANNOUNCER_H
 
-#include "fs/core/store/handover_serialization.h"
+#include "fs/core/store/mount_handover_encoding.h"
 #include "fs/core/store/store_interface.h"
 
 #include "base/heap.h"

@@ -8,7 +8,7 @@
 #ifndef TOYSTORE_FS_QUOTAS_H
 #define TOYSTORE_FS_QUOTAS_H
 
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 
 #include "rules/quota.h"
 

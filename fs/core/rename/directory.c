@@ -1,12 +1,12 @@
 /* directory: renames a directory, or exchanges two names. This file checks the preconditions, runs
- * the rename (rename/intent_steps.c), and then updates the local inodes.
+ * the rename (rename/directory_rename_steps.c), and then updates the local inodes.
  *
  * A directory's entries keep their keys (entries/dir_key_prefix.h). A move to another parent takes
  * the cluster-wide rename lock, and checks that the directory is not an ancestor of its new name.
  */
 #include "fs/core/rename/rename.h"
-#include "fs/core/chunks/links.h"
-#include "fs/core/content/content.h"
+#include "fs/core/chunks/hard_links.h"
+#include "fs/core/content/open_file_content.h"
 #include "fs/core/entries/bucket_removal_check.h"
 #include "fs/core/entries/bucket_rename_tracking.h"
 #include "fs/core/entries/rmdir_empty_check.h"
@@ -55,7 +55,7 @@ static void move_check_bucket(struct fs_move *move);    /* keeps versions where 
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
 static void move_prepare(struct fs_move *move);     /* seals the target, or updates file records */
 static void move_begin_watch(struct fs_move *move); /* records a locked bucket's loss of its name */
-static void move_run_steps(struct fs_move *move);   /* rename/intent_steps.c */
+static void move_run_steps(struct fs_move *move);   /* rename/directory_rename_steps.c */
 static void move_update_local_state(struct fs_move *move);
 static void move_end_watch(void *arg, int outcome);
 

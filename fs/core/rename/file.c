@@ -12,12 +12,12 @@
 #include "fs/core/rename/rename.h"
 #include "fs/core/chunks/hard_link_overflow.h"
 #include "fs/core/chunks/firm.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/promote_inline_file.h"
 #include "fs/core/requests/requests.h"
-#include "fs/core/store/delegation.h"
+#include "fs/core/store/directory_delegation.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* intent_cleanup: steps 4 and 5 of a committed rename (rename/intent_steps.c).
+/* intent_cleanup: steps 4 and 5 of a committed rename (rename/directory_rename_steps.c).
  *
  * A mount that renames a directory already has the data for these steps, and reads nothing. After a
  * concurrent change, and for an exchange, it runs the same cleanup as any other mount. A directory
@@ -7,7 +7,7 @@
  *
  * Another rename of this mount that needs one of the names takes it over: its intent record is put
  * in place of step 4 or 5, and no earlier. To other mounts this equals both puts without a gap. */
-#include "fs/core/rename/intent_steps.h"
+#include "fs/core/rename/directory_rename_steps.h"
 
 /* Limit on consecutive takeovers. After that, both names are briefly free of intent records, so
  * that waiting mounts do not starve. */

@@ -44,7 +44,7 @@ void rename_lock_release(struct rename_lock *turn);
  * because another mount may get the lock once that session has ended. */
 struct toystore_op rename_lock_session(const struct rename_lock *turn);
 
-/* ---- rename/intent_steps.c ---- */
+/* ---- rename/directory_rename_steps.c ---- */
 struct rename_steps_args {
     struct slice from, to;
     /* the entries read at the two names; the target's kind is TOMBSTONE if there is none */

@@ -4,7 +4,7 @@
  */
 #include "fs/core/entries/dir_key_prefix.h"
 #include "fs/core/identity/inline_file_identity.h"
-#include "fs/core/inodes/application_compat.h"
+#include "fs/core/inodes/application_workarounds.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/acl.h"

@@ -3,10 +3,10 @@
  * pause or a request of that file system, which is therefore not freed meanwhile. */
 #include "fs/core/requests/flush_deferred_changes.h"
 
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/pending_file_cleanups.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* fs: creates, drains and frees a file system, and handles the events of its open files. */
 #include "fs/core/requests/requests.h"
 #include "fs/core/chunks/firm.h"
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/classes/storage_classes.h"
 #include "fs/core/inodes/inode.h"
@@ -9,8 +9,8 @@
 #include "fs/core/listing/readdir.h"
 #include "fs/core/locks/locks.h"
 #include "fs/core/quotas/quotas.h"
-#include "fs/core/store/delegation.h"
-#include "fs/core/store/pending_cleanups.h"
+#include "fs/core/store/directory_delegation.h"
+#include "fs/core/store/pending_file_cleanups.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/inodes/inode.h"
 #include "fs/core/requests/fs.h"
-#include "fs/core/store/delegation.h"
+#include "fs/core/store/directory_delegation.h"
 #include "rules/torn_files.h"
 
 #include <stdlib.h>

@@ -6,8 +6,8 @@
 #include "fs/core/requests/garbage_collector.h"
 
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/open/open_list_scan.h"
-#include "fs/core/open/gc_wakeup.h"
+#include "fs/core/open/open_file_list_scan.h"
+#include "fs/core/open/garbage_collector_wakeup.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/garbage_list_gc.h"
 

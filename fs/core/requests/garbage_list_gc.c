@@ -2,7 +2,7 @@
 #include "fs/core/requests/garbage_list_gc.h"
 
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/open/gc_wakeup.h"
+#include "fs/core/open/garbage_collector_wakeup.h"
 
 #include <stdlib.h>
 

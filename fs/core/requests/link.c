@@ -1,10 +1,10 @@
 /* link: hard links. A file that is stored in its directory entry is first promoted to a file
  * record, which has a set of names. The record lists the new name before the reference is put
- * (chunks/links.c); a promotion lists it at once. An older version of toystore would lose the other
- * names, so links are refused until every member of the cluster supports them.
+ * (chunks/hard_links.c); a promotion lists it at once. An older version of toystore would lose the
+ * other names, so links are refused until every member of the cluster supports them.
  *
  * A file that was created without a name gets its first name by an exclusive put. */
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"

@@ -6,7 +6,7 @@
 #include "fs/core/listing/control_directory.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/requests.h"
-#include "fs/core/store/delegation.h"
+#include "fs/core/store/directory_delegation.h"
 #include "fs/core/store/xattr_list.h"
 
 #include <stdlib.h>

@@ -7,9 +7,9 @@
  * Handles use the kernel's page cache. Only a write-only handle of a file that has no other cached
  * handle uses direct I/O, which saves filling pages. If the file is opened again, each direct write
  * invalidates the cached pages (requests/write.c). */
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/content/file_id.h"
-#include "fs/core/inodes/application_compat.h"
+#include "fs/core/inodes/application_workarounds.h"
 #include "fs/core/listing/control_directory.h"
 #include "fs/core/listing/file_prefetch.h"
 #include "fs/core/quotas/quotas.h"

@@ -3,7 +3,7 @@
  * One READ shows one version. A read that finds a chunk gone continues with the newest version of
  * the file, or fails with ESTALE (content/reload_stale_version.c). */
 #include "fs/core/chunks/extent_fetch.h"
-#include "fs/core/inodes/application_compat.h"
+#include "fs/core/inodes/application_workarounds.h"
 #include "fs/core/requests/requests.h"
 
 #include <stdlib.h>

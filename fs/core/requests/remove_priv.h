@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_REQUESTS_REMOVE_PRIV_H
 #define TOYSTORE_FS_REQUESTS_REMOVE_PRIV_H
 
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/requests/requests.h"
 #include "fs/core/requests/conditional_rmdir.h"
 

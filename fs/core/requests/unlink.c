@@ -1,6 +1,6 @@
 /* unlink: removes the name of a file. The delete is conditional on the version that was read, so of
  * several concurrent removals exactly one succeeds. chunks/burial.c cleans up after the reply. */
-#include "fs/core/chunks/links.h"
+#include "fs/core/chunks/hard_links.h"
 #include "fs/core/entries/dentry_read.h"
 #include "fs/core/listing/conflicts.h"
 #include "fs/core/listing/control_directory.h"

@@ -1,9 +1,9 @@
 /* write: write and flush.
  *
  * bash, dash and awk never check the result of close, so each small WRITE to a shell's redirection
- * (inodes/application_compat.h) reaches its quorum before it is answered. */
+ * (inodes/application_workarounds.h) reaches its quorum before it is answered. */
 #include "fs/core/classes/storage_classes.h"
-#include "fs/core/inodes/application_compat.h"
+#include "fs/core/inodes/application_workarounds.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/requests/fsync.h"

@@ -1,6 +1,6 @@
 /* fs_priv: the lowest modules of the file layer: struct fs, requests to the store, and directory
- * entries as they were read. Above them are content/content.h (a file's data), inodes/inode.h (the
- * kernel's nodes), and the requests of requests/fs.h. */
+ * entries as they were read. Above them are content/open_file_content.h (a file's data),
+ * inodes/inode.h (the kernel's nodes), and the requests of requests/fs.h. */
 #ifndef TOYSTORE_FS_STORE_FS_PRIV_H
 #define TOYSTORE_FS_STORE_FS_PRIV_H
 
@@ -13,7 +13,7 @@
 #include "base/log_rate_limit.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 #include "base/waitq.h"
 #include "wire/messages.h"
 
@@ -55,7 +55,7 @@ enum {
 enum {
     FLAG_CLOSING = TOYSTORE_FLAG_CLOSING,
     /* The creator of this entry reports success only after it has found the directory intact
-     * (vfs/vfs_atomic_install.c). It holds while ctime equals atime; any later change ends it. */
+     * (vfs/vfs_file_install.c). It holds while ctime equals atime; any later change ends it. */
     FLAG_INSTALLED = 1 << 8,
     /* A directory, which has no content version, has been renamed (entries/stale_dir_name.h). */
     FLAG_RENAMED = 1 << 9
@@ -158,7 +158,7 @@ struct fs {
             uint64_t key_hash;
             struct toystore_op op;
         } last_puts[MARKS]; /* op ids of this mount's last successful puts, by key hash */
-        struct list ahead;  /* prefetches in flight (store/prefetch.c) */
+        struct list ahead;  /* prefetches in flight (store/metadata_prefetch.c) */
         struct waitq idle;  /* woken when background work may have ended (fs_drain) */
         size_t under_way;   /* number of store requests in flight */
         size_t pauses;      /* number of operations that wait in fs_pause() */
@@ -176,7 +176,7 @@ struct fs {
     uint64_t moves_again_ns;
     /* names of committed renames that still hold intent records (struct committed_name) */
     struct list decided;
-    struct contents *contents; /* all open regular files (content/content.h) */
+    struct contents *contents; /* all open regular files (content/open_file_content.h) */
     struct inodes *inodes;     /* the inode table (inodes/inode.h) */
     struct list dirs;          /* the open directories (struct dir) */
     struct locks *locks;       /* state of this mount's file locks (locks/locks.h) */
@@ -229,7 +229,7 @@ void fs_log_late(struct fs *fs, const char *operation, struct slice key, uint64_
 /* Logs how many messages fs_log_late() has suppressed, when due, or at once if the file system
  * `ends`. */
 void fs_log_late_summary(struct fs *fs, bool ends);
-/* Logs a transition of an operation on `key`, if tracing is on (base/state_table.h). */
+/* Logs a transition of an operation on `key`, if tracing is on (base/async_state_machine.h). */
 void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,
               const char *to);
 /* STATE_MACHINE() for a struct with the member `fs`. Its traces show the member `key`. */

@@ -3,7 +3,7 @@
 #include "fs/core/store/renamed_locked_buckets.h"
 
 #include "base/arena.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "fs/core/store/keys.h"
 #include "rules/key.h"
 #include "wire/pack.h"

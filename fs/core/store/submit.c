@@ -1,9 +1,9 @@
 /* submit: sends the file layer's requests to the store (store_interface.h). A request that cannot
  * be sent still gets its callback later, like any other, so that callers have only one completion
  * path. */
-#include "fs/core/store/delegation.h"
-#include "fs/core/store/pending_cleanups.h"
-#include "fs/core/store/prefetch.h"
+#include "fs/core/store/directory_delegation.h"
+#include "fs/core/store/pending_file_cleanups.h"
+#include "fs/core/store/metadata_prefetch.h"
 
 #include "base/hash.h"
 #include "base/name_quoting.h"

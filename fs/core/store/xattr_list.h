@@ -22,8 +22,8 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 /* Ties a file to an object version, and sets FLAG_VERSIONED (rules/hidden_bucket_dirs.h). Any
  * change of the contents removes both, and all attributes whose names begin like this. */
 #define XATTR_VERSION "toystore.version"
-/* On a restored or mirrored file: the origin of the file that it copies (vfs/vfs_fingerprint.h).
- * Any change of the contents removes it. */
+/* On a restored or mirrored file: the origin of the file that it copies
+ * (vfs/vfs_content_fingerprint.h). Any change of the contents removes it. */
 #define XATTR_ORIGIN "toystore.origin"
 /* On an annex (hidden directory of S3 object versions) that counts as usage: its owner's key
  * prefix. */

@@ -1,4 +1,4 @@
-/* The messages about S3 buckets (stream.h). Pure.
+/* The messages about S3 buckets (sender_receiver_messages.h). Pure.
  *
  * The two sides compare a bucket without listing it to each other. Each key belongs to one *slot*,
  * by its hash, and a slot's digest is the sum of the digests of its keys

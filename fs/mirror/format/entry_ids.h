@@ -6,12 +6,13 @@
  *   old_id     the sender's own snapshot of the receiver's last cut
  *
  * The trees have mostly equal numbers, so an id of the wrong tree would pass most tests. With these
- * types it does not compile. `at` is the number (tree/tree.h), for functions that handle one tree.
+ * types it does not compile. `at` is the number (tree/directory_tree_table.h), for functions that
+ * handle one tree.
  */
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_ENTRY_IDS_H
 #define TOYSTORE_FS_MIRROR_FORMAT_ENTRY_IDS_H
 
-#include "mirror/format/plan.h"
+#include "mirror/format/tree_diff_plan.h"
 
 /* Defines struct KIND_id, struct KIND_tree and the functions on them. An id may be KIND_none() only
  * in KIND_exists(), KIND_same(), KIND_child() and KIND_names(). */

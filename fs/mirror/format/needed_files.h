@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_MIRROR_FORMAT_NEEDED_FILES_H
 
 #include "tree/scratch_file_buffer.h"
-#include "tree/tree.h"
+#include "tree/directory_tree_table.h"
 
 struct needs {
     struct entry_list entries; /* the files' indexes in the tree, in ascending order */

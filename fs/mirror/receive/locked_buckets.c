@@ -2,7 +2,7 @@
 #include "mirror/receive/locked_buckets.h"
 
 #include "buckets/import.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "mirror/bucket_io.h"
 #include "mirror/receive/local_change_check.h"
 #include "mirror/receive/state_files.h"

@@ -7,7 +7,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_OVERWRITE_GUARD_H
 
 #include "client/overlay/mirror_source_identity.h"
-#include "mirror/format/stream.h"
+#include "mirror/format/sender_receiver_messages.h"
 #include "mirror/receive/receiver.h"
 
 /* Reads which source the directory is mirrored from. ret->mirror is 0 if none is recorded. */

@@ -1,6 +1,7 @@
-/* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
+/* toystore receive: reads the sender's messages (sender_receiver_messages.h), and takes the steps
+ * in receiver.h. */
 #include "base/stdout_errors.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/settings/snapshot_settings.h"
 #include "mirror/peer_connection.h"
 #include "mirror/receive/sender_admission.h"

@@ -2,7 +2,7 @@
 #include "mirror/receive/receive_buckets.h"
 
 #include "buckets/import.h"
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "mirror/bucket_io.h"
 #include "client/msgpack_readers.h"
 #include "mirror/receive/state_files.h"

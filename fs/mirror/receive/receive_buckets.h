@@ -16,7 +16,8 @@ struct cut_buckets {
     struct link *link;
     uint32_t cut;
     struct bucket_list list;
-    /* True if the sender must approve deletions of object versions (SURPLUS in format/stream.h). */
+    /* True if the sender must approve deletions of object versions (SURPLUS in
+     * format/sender_receiver_messages.h). */
     bool asks_before_deleting;
     uint64_t refusals; /* number of changes that object locks have refused for the first time */
 };

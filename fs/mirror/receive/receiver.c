@@ -1,7 +1,7 @@
 /* The receiver's directory; see receiver.h. */
 #include "mirror/receive/receiver.h"
 
-#include "client/settings/change_log.h"
+#include "client/settings/admin_change_log.h"
 #include "client/msgpack_readers.h"
 #include "client/scan/file_prefetch.h"
 #include "mirror/receive/apply_plan.h"

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_SENDER_ADMISSION_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_SENDER_ADMISSION_H
 
-#include "mirror/format/stream.h"
+#include "mirror/format/sender_receiver_messages.h"
 #include "mirror/receive/receiver.h"
 
 /* Accepts a mirror's sender, and loads the mirror's id and last confirmed snapshot into `receiver`.

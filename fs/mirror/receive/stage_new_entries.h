@@ -7,7 +7,7 @@
 #include "mirror/format/needed_files.h"
 #include "mirror/receive/staging_directory.h"
 #include "mirror/concurrent_calls.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 
 struct stage {
     const struct run *run;

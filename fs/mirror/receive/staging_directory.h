@@ -9,7 +9,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_STAGING_DIRECTORY_H
 
 #include "client/overlay/mirror_state_names.h"
-#include "mirror/format/plan.h"
+#include "mirror/format/tree_diff_plan.h"
 #include "mirror/open_scanned_trees.h"
 
 #define STAGING_MARK_PREFIX "plan-"

@@ -3,7 +3,7 @@
 
 #include "mirror/receive/receiver_lock.h"
 #include "mirror/open_scanned_trees.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

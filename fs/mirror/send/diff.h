@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_DIFF_H
 #define TOYSTORE_FS_MIRROR_SEND_DIFF_H
 
-#include "mirror/format/plan.h"
+#include "mirror/format/tree_diff_plan.h"
 #include "mirror/open_scanned_trees.h"
 
 struct diff {

@@ -3,7 +3,7 @@
 
 #include "base/hash.h"
 #include "client/access/parent_permissions.h"
-#include "mirror/format/plan.h"
+#include "mirror/format/tree_diff_plan.h"
 
 #include <stdlib.h>
 

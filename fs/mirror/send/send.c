@@ -1,4 +1,4 @@
-/* toystore mirror: the sender. stream.h has the order of the messages.
+/* toystore mirror: the sender. sender_receiver_messages.h has the order of the messages.
  *
  * Invariant: the source has a snapshot of the receiver's cut. It holds the last cut that it knows
  * to be confirmed, and the one that it is sending, and the receiver has one of these two. After a

@@ -3,7 +3,7 @@
 
 #include "mirror/format/needed_files.h"
 #include "client/scan/file_prefetch.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 
 struct transfer {
     struct link *link;

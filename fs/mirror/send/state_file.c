@@ -2,7 +2,7 @@
  * to its inode. Only its first sector and the checksum ever change. */
 #include "mirror/send/state_file.h"
 
-#include "client/local_sync.h"
+#include "client/local_file_fsync.h"
 #include "mirror/run_context.h"
 
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 #include "fs/core/inodes/inode.h"
 #include "mount/fuse/dentry_cache.h"
 #include "mount/notify/inotify_for_remote_changes.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include "io/lease_recall_callback.h"
 #include "embed/node_thread.h"

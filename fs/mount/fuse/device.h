@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MOUNT_FUSE_DEVICE_H
 
 #include "base/blob.h"
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 
 #include <pthread.h>
 #include <sys/uio.h>

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "fs/core/store/fs_priv.h"
-#include "embed/node_load.h"
+#include "embed/server_request_counters.h"
 #include "embed/node_unresponsive_peers.h"
 
 #include <stdlib.h>

@@ -13,7 +13,7 @@
 #include "mount/meminfo.h"
 #include "mount/point.h"
 #include "mount/snapshot_request_routing.h"
-#include "mount/syscalls.h"
+#include "mount/missing_syscall_wrappers.h"
 #include "mount/notify/replay_fuse_handlers.h"
 #include "embed/embedded_store_backend.h"
 

@@ -1,4 +1,4 @@
-/* session_handover: see session_handover.h, and mount/handover/handover.h for the invariants.
+/* session_handover: see session_handover.h, and mount/handover/mount_handover.h for the invariants.
  *
  * A thread of this process that is in the kernel may wait for a lock whose holder waits for a
  * request that we have not read. So requests are read for as long as such a thread is busy, and the
@@ -6,14 +6,14 @@
  */
 #include "mount/fuse/session_priv.h"
 
-#include "fs/core/handover/handover.h"
+#include "fs/core/handover/mount_handover.h"
 #include "mount/fuse/dentry_cache.h"
 #include "mount/fuse/process_handover_messages.h"
 #include "mount/notify/inotify_for_remote_changes.h"
 #include "mount/snapshot_request_routing.h"
 #include "mount/watchdog.h"
 
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 
 #include <fcntl.h>
 #include <stdio.h>

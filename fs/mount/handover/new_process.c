@@ -2,7 +2,7 @@
  *
  * Until the supervisor lets it serve, a new worker changes nothing that the fallback needs: it has
  * no FUSE device, writes no lock record, deletes no chunk, and holds back the protocol version. */
-#include "mount/handover/handover.h"
+#include "mount/handover/mount_handover.h"
 
 #include "http/access_control.h"
 #include "http/listener.h"
@@ -11,7 +11,7 @@
 #include "mount/data_loss_report.h"
 #include "mount/mount_namespace.h"
 #include "mount/open_files.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include "core/members/identity.h"
 #include "core/retire/retire.h"

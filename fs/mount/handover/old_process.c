@@ -1,17 +1,17 @@
 /* old_process: the old worker's part of a handover. The main thread drives it, and runs each step
  * on the node's thread. Until the state is written, any failure leaves this process serving.
  *
- * Parked locks last for the cluster's session timeout (session_timeout.h). The new worker must be
- * ready within the first half of that time, so that the fallback has the second. */
-#include "mount/handover/handover.h"
+ * Parked locks last for the cluster's session timeout (cluster_session_timeout.h). The new worker
+ * must be ready within the first half of that time, so that the fallback has the second. */
+#include "mount/handover/mount_handover.h"
 
 #include "mount/fuse/session_handover.h"
-#include "mount/handover/session_timeout.h"
+#include "mount/handover/cluster_session_timeout.h"
 #include "mount/handover/cluster_secret_check.h"
 #include "mount/data_loss_report.h"
 #include "mount/watchdog.h"
 
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 #include "core/lease/key_cache.h"
 #include "core/members/members.h"
 #include "core/retire/clean_session_end.h"

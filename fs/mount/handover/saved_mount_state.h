@@ -2,7 +2,7 @@
  * once, when the mount is quiescent, into a sealed memory file.
  *
  *     "toystore handover\n"   u32 format   u64 checksum of the rest
- *     one group (store/handover_serialization.h)
+ *     one group (store/mount_handover_encoding.h)
  *
  * A release must read the format of the release before it; tests/format-handover/ has a state of
  * each. The kernel keeps the features of the first reply to INIT, so a release that negotiates
@@ -10,7 +10,7 @@
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_SAVED_MOUNT_STATE_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_SAVED_MOUNT_STATE_H
 
-#include "fs/core/store/handover_serialization.h"
+#include "fs/core/store/mount_handover_encoding.h"
 
 enum { HANDOVER_FORMAT = 1 };
 

@@ -5,7 +5,7 @@
 #include "mount/fuse/dentry_cache.h"
 #include "mount/notify/remote_change_replay.h"
 #include "mount/notify/watch_scan.h"
-#include "fs/core/changes/changes_missed_during_handover.h"
+#include "fs/core/changes/changes_during_mount_handover.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/store/fs_priv.h"
 

@@ -44,7 +44,7 @@ void notify_close(struct notify *notify);
 /* Frees `notify`. Call it after the node is freed and the FUSE device is closed. */
 void notify_free(struct notify *notify);
 
-/* ---- a handover (fs/core/changes/changes_missed_during_handover.h); `notify` may be NULL ---- */
+/* ---- a handover (fs/core/changes/changes_during_mount_handover.h); `notify` may be NULL ---- */
 /* Stops replaying remote changes, after the one in progress. */
 void notify_stop_replay(struct notify *notify);
 bool notify_is_replaying(const struct notify *notify);

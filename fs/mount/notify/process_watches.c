@@ -1,7 +1,7 @@
 /* Reads the watches of one process; see process_watches.h. /proc/PID/fd shows which descriptors are
  * inotify or fanotify instances, and /proc/PID/fdinfo lists the file handle of each watch. */
 #include "mount/notify/process_watches.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include <dirent.h>
 #include <stdio.h>

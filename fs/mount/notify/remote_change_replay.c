@@ -11,8 +11,8 @@
 #include "mount/notify/remote_change_replay.h"
 #include "mount/mount_table.h"
 #include "mount/mount_namespace.h"
-#include "mount/proc.h"
-#include "mount/syscalls.h"
+#include "mount/procfs_access.h"
+#include "mount/missing_syscall_wrappers.h"
 
 #include <fcntl.h>
 #include <pthread.h>

@@ -12,7 +12,7 @@
  * too. Each of the three pauses for COST times the CPU time that it last took. */
 #include "mount/notify/watch_scan.h"
 #include "mount/calling_process.h"
-#include "mount/proc.h"
+#include "mount/procfs_access.h"
 
 #include "base/clock.h"
 #include "base/map.h"

@@ -3,7 +3,7 @@
  * in decimal. */
 #include "s3/auth/access_keys.h"
 
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -14,7 +14,7 @@
 #ifndef TOYSTORE_FS_S3_AUTH_KEY_PERMISSIONS_H
 #define TOYSTORE_FS_S3_AUTH_KEY_PERMISSIONS_H
 
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 
 /* Paths of directories. Each is followed by a NUL, and an empty one ends the list. */
 struct s3_directories {

@@ -1,6 +1,6 @@
 /* Creating and deleting buckets, their tags, and the fixed answers about them. */
 #include "s3/bucket/settings.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "wire/messages.h"
 
 #define REGION "us-east-1" /* what clients assume; signatures may name any region */

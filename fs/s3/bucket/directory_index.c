@@ -5,7 +5,7 @@
  * A caller may use only a few names of a batch, because it skips a common prefix or fills its page
  * from a subdirectory. So a batch has at most NAMES_PER_SEEK names for each one that was taken from
  * the batch before, and a page costs in proportion to its items, whatever lies between them. */
-#include "s3/bucket/directory_priv.h"
+#include "s3/bucket/directory_listing_priv.h"
 
 #include "vfs/vfs_list_sorted.h"
 

@@ -1,5 +1,5 @@
 /* Reads a directory's sorted names from the index or from a scan; see directory_listing.h. */
-#include "s3/bucket/directory_priv.h"
+#include "s3/bucket/directory_listing_priv.h"
 
 #include "rules/hidden_bucket_dirs.h"
 #include "s3/object/object.h"

@@ -11,7 +11,7 @@
  *   - a large one: read the logs to get a position, and only then list it from its start.
  *
  * Invariant: if names have a position, then every change that they lack is logged behind it. */
-#include "s3/bucket/directory_priv.h"
+#include "s3/bucket/directory_listing_priv.h"
 
 #include "base/arena.h"
 #include "fs/core/store/keys.h"

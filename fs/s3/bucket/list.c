@@ -5,7 +5,7 @@
 #include "s3/bucket/continuation_token.h"
 #include "s3/bucket/listing_walk.h"
 #include "s3/route.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "http/headers.h"
 

@@ -6,7 +6,7 @@
 #include "s3/bucket/listing_walk.h"
 
 #include "s3/bucket/directory_listing.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "base/list.h"
 #include "vfs/vfs_list_sorted.h"

@@ -4,7 +4,7 @@
  * have no ACL of their own, so a request that sets one succeeds only if that changes nothing. */
 #include "s3/bucket/policy.h"
 #include "s3/bucket/settings.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include <strings.h>
 

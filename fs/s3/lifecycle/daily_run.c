@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "rules/admin_change_log.h"
 #include "s3/lifecycle/expiry_pass.h"
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "wire/messages.h"
 
 #include <stdio.h>

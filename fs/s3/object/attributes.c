@@ -3,7 +3,7 @@
 #include "s3/request_headers.h"
 #include "s3/object/object_priv.h"
 #include "s3/object/multipart_parts.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 enum { PAGE_MAX = 1000 };
 enum attribute { ETAG, CHECKSUM, PARTS, STORAGE_CLASS, SIZE, ATTRIBUTE_COUNT };

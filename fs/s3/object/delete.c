@@ -5,7 +5,7 @@
  * interrupted request therefore finishes its work. */
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "vfs/vfs_empty_dir_pruning.h"
 #include "fs/core/store/keys.h"
 

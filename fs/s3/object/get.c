@@ -4,7 +4,7 @@
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "s3/object/multipart_parts.h"
 #include "s3/object/stale_read_recovery.h"
 

@@ -3,7 +3,7 @@
  * No record leads from a file to the paths of its names. So they are counted in the object's own
  * directory, and then in the directories of the access key, until all are found. */
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "base/map.h"
 

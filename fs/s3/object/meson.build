@@ -21,5 +21,5 @@ s3_sources += s3_expiry_source + files(
   'upload_list.c',
   'upload_part.c',
   'upload_quota.c',
-  'writer.c',
+  'store_staged_object.c',
 )

@@ -4,7 +4,7 @@
 #include "http/headers.h"
 #include "base/utf8.h"
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/xattr_list.h"
 

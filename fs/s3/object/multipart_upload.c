@@ -1,7 +1,7 @@
 /* The ID and the table of an upload; CreateMultipartUpload and AbortMultipartUpload. */
 #include "s3/object/multipart_upload.h"
 #include "s3/lifecycle/lifecycle.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "base/hash.h"
 #include "vfs/vfs_hidden_bucket_dirs.h"

@@ -102,7 +102,7 @@ void s3_metadata_reply(struct s3_request *request, const struct vfs_result *foun
 void s3_metadata_to_xml(struct s3_request *request, const struct s3_metadata *metadata,
                         struct s3_xml *xml);
 
-/* ---- writer.c: the results of changes ---- */
+/* ---- store_staged_object.c: the results of changes ---- */
 
 enum s3_write_result {
     S3_WRITE_OK,

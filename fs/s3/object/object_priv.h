@@ -2,10 +2,10 @@
 #ifndef TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
 #define TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
 
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 #include "s3/object/object.h"
 #include "s3/object/stored_checksum.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 enum {
     S3_READ_SIZE = 1024 * 1024,
@@ -36,7 +36,7 @@ enum s3_verdict s3_conditions_check(const struct s3_conditions *conditions,
 bool s3_etag_matches(const char *header, const char *etag);
 const char *s3_etag_quoted(struct s3_request *request, const char *etag);
 
-/* ---- writer.c: storing request->key ---- */
+/* ---- store_staged_object.c: storing request->key ---- */
 
 struct s3_writer {
     struct s3_request *request;

@@ -17,7 +17,7 @@ struct s3_put {
 /*   SOURCE    opens the source of a copy, and takes its metadata
  *   QUOTA     refuses a large object that exceeds a quota, before its data is sent
  *   TRANSFER  moves the data into the staged file (upload_and_copy_data.c)
- *   PUBLISH   installs the file under its key (writer.c), and replies
+ *   PUBLISH   installs the file under its key (store_staged_object.c), and replies
  *
  * An error response ends the request in any state. */
 #define STATE(name) PUT_##name

@@ -8,7 +8,7 @@
 #include "fs/core/store/xattr_list.h"
 #include "s3/object/object_priv.h"
 #include "s3/object/multipart_parts.h"
-#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_content_fingerprint.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "s3/object/stale_read_recovery.h"
 
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 /* A version that becomes current again moves to a new visible file, which may be replaced too. */
 enum { REOPENS_MAX = 8 };

@@ -1,7 +1,7 @@
 /* GetObjectTagging, PutObjectTagging and DeleteObjectTagging. All tags are one extended attribute,
  * so they change atomically, and for all hard links of a file. */
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 struct tagging {
     struct s3_request *request;

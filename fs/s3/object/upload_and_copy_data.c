@@ -2,7 +2,7 @@
  * reads one version of its source through a vfs of its own, since source and target may be the same
  * file. A large copy shares the source's chunks, and then reads them only if it needs a digest. */
 #include "s3/object/object_priv.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "s3/object/multipart_parts.h"
 #include "s3/object/stale_read_recovery.h"
 #include "vfs/vfs_uploads.h"

@@ -10,7 +10,7 @@
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/multipart_upload.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "vfs/vfs_extents.h"
 #include "vfs/vfs_uploads.h"
 #include "wire/messages.h"

@@ -1,7 +1,7 @@
 /* A bucket's versioning and object lock settings (vfs/bucket_settings.h), and the removal of a
  * bucket that has had them. */
 #include "s3/versions/object_lock_parser.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 #include "vfs/trusted_expiry_clock.h"
 #include "vfs/vfs_hidden_bucket_dirs.h"
 

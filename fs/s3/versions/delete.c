@@ -6,7 +6,7 @@
  * empty object without an ETag. */
 #include "fs/core/store/keys.h"
 #include "s3/versions/object_lock_parser.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 static void removal_inspect(struct s3_version_delete *removal);
 

@@ -4,7 +4,7 @@
  * a visible file. Backups, mirrors and checks treat it like any other version.
  *
  * While the directory is missing or implicit, the stand-in is listed below a delete marker. */
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "wire/messages.h"
 

@@ -3,7 +3,7 @@
  *
  * Other nodes poll, and would starve while this node has a queue. So the queue pauses from time to
  * time, for longer than they wait between two tries. */
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "base/list.h"
 #include "base/map.h"

@@ -7,7 +7,7 @@
  * old version current, that was listed first, and the marker ends with its order too. */
 #include "http/headers.h"
 #include "s3/bucket/listing_walk.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include "wire/messages.h"
 

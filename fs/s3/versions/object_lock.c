@@ -1,6 +1,6 @@
 /* The lock of one version: its headers, and the operations on its retention and legal hold. */
 #include "s3/versions/object_lock_parser.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* Finds the version of an object that a request reads. The current version is the file at its key,
  * whose stamp has its ID. So only a versionId, a lock or a missing file needs the version list. */
 #include "http/headers.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 struct inspection {
     struct s3_request *request;

@@ -1,6 +1,6 @@
 /* Turns the requests that store or change an object into changes of its versions. */
 #include "fs/core/store/xattr_list.h"
-#include "s3/versions/versioned.h"
+#include "s3/versions/versioning_and_object_lock.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* versions_read_entries(): lists all data files of a versioned object; see data_files.h. */
 #include "vfs/versions/data_files.h"
 
-#include "vfs/versions/key_state.h"
+#include "vfs/versions/object_key_call_state.h"
 
 struct entries_call {
     struct key_state state;

@@ -1,7 +1,7 @@
 /* The parts of versions_change() for VERSIONS_IMPORT_MANY. One intent adds the entries of all
  * versions, FILL installs their data files at the same time, and one more put of the list resolves
  * the intent. A version whose data file has failed becomes trash, and the others are stored. */
-#include "vfs/versions/change.h"
+#include "vfs/versions/version_change.h"
 
 struct filling {
     struct versioning *op;

@@ -98,7 +98,7 @@ void version_label_encode(const struct object_version *version, struct buf *out)
 void version_labels_apply(struct slice xattrs, struct object_version *version);
 struct version_id version_id_of_op(const struct toystore_op *op);
 
-/* ---- history.c ---- */
+/* ---- object_version_history.c ---- */
 
 /* Returns a new S3 version's creation time: `time_ns`, raised if necessary to the millisecond after
  * that of the previous version, `below`, unless that is 30 minutes or more ahead. */
@@ -120,7 +120,7 @@ void version_history_derive(const struct version_list *list, const struct visibl
 void version_history_of_list(const struct version_list *list, const struct visible_file *file,
                              struct version_history *ret);
 
-/* ---- change_planning.c ---- */
+/* ---- version_change_planning.c ---- */
 
 #define VERSIONS_MAX_TEXT "the key has the most versions that it can have; delete some of them"
 

@@ -2,7 +2,7 @@
  * The list does not change. The file gets the stamp, and then its entry gets the twin number, so
  * that the two count once against quotas (rules/hidden_bucket_dirs.h). An inline file gets both at
  * once. */
-#include "vfs/versions/key_state.h"
+#include "vfs/versions/object_key_call_state.h"
 
 #include "fs/core/quotas/quotas.h"
 

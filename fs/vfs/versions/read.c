@@ -1,6 +1,6 @@
 /* Reads an S3 object's version history, and opens one version. Neither changes anything, so both
  * work on a snapshot. */
-#include "vfs/versions/key_state.h"
+#include "vfs/versions/object_key_call_state.h"
 
 /* ---- versions_read() ---- */
 

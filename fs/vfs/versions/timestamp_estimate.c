@@ -11,7 +11,7 @@
  *
  * An object that S3 uploaded before versioning shows its mtime instead, which tags do not change.
  * So does a file that a restore or a mirror has copied together with the versions below it. */
-#include "vfs/versions/key_state.h"
+#include "vfs/versions/object_key_call_state.h"
 
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/store/xattr_list.h"

@@ -4,7 +4,7 @@
  * The hard links of a file can be several keys. The first has XATTR_VERSION. Each other has a stamp
  * whose name depends on its key and on the first stamp, so it is valid only as long as that one is,
  * even if an older mount removes no more than the first. */
-#include "vfs/versions/key_state.h"
+#include "vfs/versions/object_key_call_state.h"
 
 #include "base/hash.h"
 #include "fs/core/chunks/firm.h"

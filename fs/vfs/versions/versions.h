@@ -17,8 +17,8 @@
 #include "base/arena.h"
 #include "rules/hidden_bucket_dirs.h"
 #include "vfs/bucket_settings.h"
-#include "vfs/owned_call_result.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/call_result_copy.h"
+#include "vfs/vfs_file_install.h"
 
 /* The extended attribute that marks the implicit directories of a restored version's path. */
 #define VERSIONS_IMPLICIT "user.s3.implicit"

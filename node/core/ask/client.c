@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/retire/command_sessions.h"
-#include "core/state/load_counters.h"
-#include "rules/access_scope.h"
+#include "core/retire/non_member_client_sessions.h"
+#include "core/state/request_load_counters.h"
+#include "rules/credential_access_scope.h"
 #include "wire/client.h"
 
 enum { REPLY_VALUES_MAX = 3 << 20 };

@@ -8,8 +8,8 @@
  * second put removes RECALLED. Without a quorum for these steps the request fails, because the
  * holder may still be answering from its table. */
 #include "core/ask/ask_priv.h"
-#include "core/lease/grant.h"
-#include "rules/delegation.h"
+#include "core/lease/key_lease_grant.h"
+#include "rules/directory_delegation.h"
 
 #include <stdlib.h>
 

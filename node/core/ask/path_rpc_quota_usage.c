@@ -5,7 +5,7 @@
  * the key first. So does every delete, which also reads the file record, if there is one. These
  * reads are short, and the request goes on if they fail. */
 #include "core/ask/raw.h"
-#include "core/coord/usage/usage.h"
+#include "core/coord/usage/directory_usage_and_quotas.h"
 #include "rules/listing.h"
 #include "wire/hard_link_list.h"
 

@@ -108,8 +108,8 @@ void raw_walk_continue(struct core *core, struct raw *raw);
 /* What was found is being renamed: it is looked at again, soon. False: it is not. */
 bool raw_is_moving(struct core *core, struct raw *raw, const struct toystore_version *version);
 
-/* ---- path_rpc_to_fs.c: changes that only the file layer can make. If one of the predicates holds,
- * the request moves to RAW_FILES. ---- */
+/* ---- path_writes_via_fs.c: changes that only the file layer can make. If one of the predicates
+ * holds, the request moves to RAW_FILES. ---- */
 /* Would a file or directory that the put creates now inherit from its parent? */
 bool raw_inherits(const struct raw *raw);
 /* Returns true if that depends on the root directory, which RAW_ROOT has not read yet. */

@@ -4,7 +4,7 @@
  * new name too, so its parent is checked in the same way. */
 #include "core/ask/raw.h"
 #include "core/members/protocol_version.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/conflict_key_suffix.h"
 
 enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100, FAILURE_PAUSE_MS = 1000 };

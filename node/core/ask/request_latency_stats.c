@@ -1,7 +1,7 @@
 /* request_latency_stats: latency histograms and failure counts of the requests that entered at this
  * node since it started. */
 #include "core/ask/ask_priv.h"
-#include "core/state/load_counters.h"
+#include "core/state/request_load_counters.h"
 #include "wire/reports.h"
 
 static const char *const kind_names[ASK_KINDS] = {"get", "put", "list", "sync"};

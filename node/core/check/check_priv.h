@@ -16,7 +16,7 @@
 #include "rules/snapshot_settings.h"
 #include "rules/check_resume_limit.h"
 #include "rules/key.h"
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 #include "wire/hard_link_list.h"
 
 #define KEY_LAST_CHECK    ".toystore/config/check"

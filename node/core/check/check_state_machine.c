@@ -6,7 +6,7 @@
  * of a pass (checkpoint.c). */
 #include "core/check/check_priv.h"
 
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/retire/retire.h"

@@ -2,7 +2,7 @@
  * file.
  *
  * Every rename and link puts the record between the put of the new name and the removal of the old
- * one (fs/core/chunks/links.c). A suspect is tied to the record's version, so a pass that has
+ * one (fs/core/chunks/hard_links.c). A suspect is tied to the record's version, so a pass that has
  * missed a name because of a rename leaves none. */
 #include "core/check/check_priv.h"
 

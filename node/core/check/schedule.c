@@ -8,11 +8,11 @@
  * attempt continues from its checkpoint. */
 #include "core/check/check_priv.h"
 
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/move/move.h"
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/diverged_record_merge.h"

@@ -9,7 +9,7 @@
 #include "core/coord/chunk_read_repair.h"
 
 #include "core/members/protocol_version.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
 

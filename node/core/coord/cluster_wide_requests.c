@@ -7,7 +7,7 @@
  * ENDED checks whether a session has ended, so that its operations are no longer accepted. One
  * positive reply is enough (session_retirement_request.c).
  *
- * FOLLOW subscribes to changes in a set of directories (lease/subscriptions.c). */
+ * FOLLOW subscribes to changes in a set of directories (lease/directory_change_subscriptions.c). */
 #include "core/coord/coord_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"

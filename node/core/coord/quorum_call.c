@@ -3,7 +3,7 @@
 
 #include "core/members/members.h"
 #include "core/replica/hint.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 
 #include <limits.h>
 

@@ -4,7 +4,7 @@
  * A visitor finds a tree through the flagged record. But forwarding pointers, file records and
  * location records also contain keys, and a mount that follows one reads no directory on the way.
  * A rename or hard link across the edge of a tree writes such a record, and so ends the tree. */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "wire/file_pieces.h"
 
 enum { DIRS_SIZE = sizeof KEY_DIRS - 1, PREFIX_SIZE = DIRS_SIZE + OP_TEXT_SIZE };

@@ -4,7 +4,7 @@
  * The table answers only under a lease on a version of the top record that has the flag. Such a
  * lease proves that no visitor has entered, because the flag is never set again. A tree ends when
  * a lease shows another version, when leases are refused, and when it is idle. */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"

@@ -5,7 +5,7 @@
  *
  * Directories are checked one at a time. A missing one returns as NAME.conflict-..., and then its
  * parent is checked. A failed step is repeated from the start. */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 
 #include "rules/parent_dir_check.h"
 

@@ -1,7 +1,7 @@
 /* entry_cache: the local cache of the directories and names below delegated directories. A
  * delegated directory starts empty and only this mount changes it, so a name that is not in the
  * table does not exist. */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
  * file for unreachable. The record must then list the name, and a deleted record is a loss.
  *
  * On a congested link, the repetitions of a wave share a window; see begin_retry(). */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "core/losses/losses.h"
 #include "core/rpc/rpc.h"
 #include "rules/snapshot_retention.h"

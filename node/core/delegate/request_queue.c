@@ -4,7 +4,7 @@
  * A waiting call is routed again after each event of a tree or the backlog. It fails at its
  * deadline, and when the batch that it waits for meets a full disk. The deadline of an unmount
  * counts from the last progress of the backlog, so a slow link loses nothing. */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "core/lease/key_cache.h"
 #include "core/rpc/rpc.h"
 #include "wire/reports.h"

@@ -1,6 +1,6 @@
 /* request_routing: decides whether a request of a delegating mount is answered from the local
  * table, goes to the replicas, or must wait (protocol/delegations.md#steps). */
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "core/lease/key_cache.h"
 
 #include <stdlib.h>

@@ -12,7 +12,7 @@
  * If a full disk refuses a put, the batch ends after that wave and its rest joins the next one. The
  * refused files can then be deleted here before they are ever stored. */
 #include "base/name_quoting.h"
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 #include "rules/health_warning_text.h"

@@ -5,7 +5,7 @@
  * The first live storage node does this shortly after the minute. The others follow at intervals if
  * the minute is still open. Two at once do no harm, because the put is conditional.
  * An awaited second, which was asked for while a node was absent, is sealed in the same way. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 

@@ -6,7 +6,7 @@
  * A member whose puts are slow answers BUSY in time, and is then asked once more with a longer
  * limit. A member that is silent, or too old for the request, is left out: the snapshot does not
  * depend on a paused or dead mount. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 
 #include <stdlib.h>

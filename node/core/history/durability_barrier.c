@@ -6,7 +6,7 @@
  * then durable on the nodes that acknowledged it.
  * If a node fails, is slow or is not intact, the nodes also verify their journals. The barrier is
  * passed when those that have done so include an acknowledger of every write. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 

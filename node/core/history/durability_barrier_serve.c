@@ -5,7 +5,7 @@
  * after that: it still has every write that it has acknowledged. Verifying is in
  * snapshot_durability_check.c.
  */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/replica/tree.h"
 #include "core/state/chunk_body_store.h"
 #include "core/view/view.h"

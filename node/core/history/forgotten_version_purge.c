@@ -1,8 +1,8 @@
 /* forgotten_version_purge: carries out `history --forget` on this node's disk. A sweep of all notes
  * frees the forgotten versions; then the store is compacted, so that its log and old tables lose
  * them too. A node that was down or is interrupted does it when it next reads the settings. */
-#include "core/history/history_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/history/cluster_snapshots_priv.h"
+#include "core/replica/snapshot_only_data.h"
 
 #include <stdio.h>
 

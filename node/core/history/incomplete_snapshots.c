@@ -5,9 +5,9 @@
  * failed. A loss of unknown keys concerns every snapshot. The mark is part of the settings, and
  * goes with its snapshot. */
 #include "base/name_quoting.h"
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/losses/losses.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "rules/health_warning_text.h"
 
 #include <stdio.h>

@@ -8,9 +8,9 @@
  * For a shortage, the survey stops once the oldest snapshots are known to be worth expiring, and
  * only those go. Its work thus follows what is freed, not what is kept. */
 #include "core/admin_log/admin_log.h"
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/tree.h"
 #include "core/state/chunk_body_store.h"
 #include "core/view/holders.h"

@@ -4,7 +4,7 @@
  * Each storage node checks for itself that the last sealed minute in the settings keeps changing,
  * so the warning does not depend on the node that takes the snapshots. It measures by its monotonic
  * clock, so a wall clock that jumps neither raises the warning nor hides it. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "rules/health_warning_text.h"
 
 #include <stdio.h>

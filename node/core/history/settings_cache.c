@@ -5,8 +5,8 @@
  * A read carries this node's logical clock to a majority of the replicas, and the plan's horizon is
  * a fixed time after that clock. The node that next changes the settings learns of the clock, and
  * so of the horizon (protocol/snapshot-sealing.md#absent-nodes). */
-#include "core/history/history_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/history/cluster_snapshots_priv.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>

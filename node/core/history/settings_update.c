@@ -1,6 +1,6 @@
 /* settings_update: changes the history settings by read, edit and conditional put. The updates of
  * one node run in order; a conflict with another node is retried after a random pause. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #define TOYSTORE_CORE_HISTORY_SNAPSHOT_AUDIT_PRIV_H
 
 #include "core/history/snapshot_audit.h"
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/state/operation.h"
 
 enum { AUDIT_SYNCS_MAX = 32, AUDIT_TIMEOUT_MS = 2000, SETTLER_ROUNDS_MAX = 16 };
@@ -64,7 +64,7 @@ struct audit {
     /* Why too few replicas had agreed on the snapshot's contents when they were last polled. */
     struct obstacle obstacle;
 
-    /* pending_key_consensus.c */
+    /* unsettled_key_paxos_rounds.c */
     struct settler_round {
         struct blob *key; /* key whose value a Paxos round is deciding; NULL: the slot is free */
         uint64_t accepts;
@@ -117,7 +117,7 @@ bool audit_reply_take(struct core *core, const struct rpc_answer *answer, node_i
 enum toystore_status audit_reply_status(const struct rpc_answer *answer,
                                         const struct audit_reply *reply);
 
-/* ---- pending_key_consensus.c ---- */
+/* ---- unsettled_key_paxos_rounds.c ---- */
 /* Sets blocked[p] for each partition with a key that Paxos must decide before the snapshot at
  * `at_us` is final, and starts those rounds. Returns true if any round is running. */
 bool settler_blocks(struct core *core, uint64_t at_us, bool *blocked);

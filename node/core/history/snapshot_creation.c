@@ -11,8 +11,8 @@
  * Before protocol version 9, if a clock is far ahead, or if sealing has failed, it is the next full
  * minute.
  */
-#include "core/history/history_priv.h"
-#include "core/delegate/delegate.h"
+#include "core/history/cluster_snapshots_priv.h"
+#include "core/delegate/directory_delegation.h"
 #include "core/state/operation.h"
 #include "core/view/view.h"
 

@@ -3,7 +3,7 @@
  * of verified keys are deleted, so a walk that fails or takes too long leaves less to the next one.
  * A walk that began only because a flush was slow is abandoned once the flushes have passed the
  * barrier; its remaining entries stay in the journal. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/view/view.h"
 
 enum { ANSWER_MS = SYNC_TIMEOUT_MS - 2000 }; /* before the request times out */

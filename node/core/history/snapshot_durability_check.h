@@ -1,7 +1,7 @@
 /* snapshot_durability_check: checks that each key in this node's journal is durable on enough
  * replicas, and repairs those that are not (protocol/snapshot-durability.md#the-barrier).
- * snapshot_durability_check.c walks through the journal, and snapshot_durability_page.c deals with
- * one page of it, by the rules in snapshot_durability_quorum.c. */
+ * snapshot_durability_check.c walks through the journal, and snapshot_durability_journal_page.c
+ * deals with one page of it, by the rules in snapshot_durability_quorum.c. */
 #ifndef TOYSTORE_CORE_HISTORY_SNAPSHOT_DURABILITY_CHECK_H
 #define TOYSTORE_CORE_HISTORY_SNAPSHOT_DURABILITY_CHECK_H
 

@@ -2,8 +2,8 @@
  * durable, cannot become so, or is still open, and names what the open keys wait for. It sends
  * nothing. */
 #include "core/coord/witness_failover.h"
-#include "core/history/history_priv.h"
-#include "core/history/snapshot_durability_page.h"
+#include "core/history/cluster_snapshots_priv.h"
+#include "core/history/snapshot_durability_journal_page.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
 #include "rules/key.h"

@@ -6,7 +6,7 @@
  * keeper counts that hold down. A named snapshot needs none: only --release ends it, and holds
  * yield to that. The exception is a mirror's cut, whose name the receiver removes at its next run.
  */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 
 static const struct snapshot_hold *
 stored_hold(const struct core *core, const struct history_settings *settings, uint64_t at_us)

@@ -6,7 +6,7 @@
  * snapshot is listed in settings at least that new. Otherwise the settings are read again before
  * the answer. */
 #include "core/ask/ask_priv.h"
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 
 #include <stdlib.h>
 

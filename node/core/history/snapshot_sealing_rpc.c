@@ -1,7 +1,7 @@
 /* snapshot_sealing_rpc: METHOD_SEAL, by which one node asks all storage nodes to confirm or fence a
  * snapshot time (protocol/snapshot-sealing.md#sealing). This file serves the request, sends it, and
  * evaluates the replies. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 #include "core/replica/hint.h"
 #include "core/swim/swim.h"

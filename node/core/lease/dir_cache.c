@@ -9,7 +9,7 @@
  * for the empty page at its end. That succeeds only if the replicas that listed the entries confirm
  * that their leases have lasted without a break. */
 #include "core/lease/dir_cache.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/lease/key_cache.h"
 
 #include "base/hash.h"

@@ -5,7 +5,7 @@
  * has changed since it was sent caches nothing. A recall that overtakes the reply is therefore not
  * lost, and pending gets need no per-key state. */
 #include "core/lease/key_cache.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/lease/dir_cache.h"
 #include "core/lease/external_cache_leases.h"
 
@@ -160,7 +160,7 @@ bool key_cache_unchanged(const struct core *core, struct slice key,
 }
 
 /* Whether the lease requested by `ask` is within its term and this node may use its cache. It may
- * not once it has announced that it leaves, because it gets no more recalls (grant.c). */
+ * not once it has announced that it leaves, because it gets no more recalls (key_lease_grant.c). */
 bool key_cache_lease_valid(const struct core *core, const struct key_cache_request *ask)
 {
     return ask->asked_us + CACHE_TERM_MS * 1000 > core->now_us && !core->config.asks_always &&

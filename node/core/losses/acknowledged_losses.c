@@ -8,7 +8,7 @@
 #include "core/ask/ask.h"
 #include "core/losses/losses.h"
 #include "core/outbox/shared_record_outbox.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #include "core/members/rollback_detection.h"
 
 #include "base/hash.h"
-#include "core/members/fork_detection.h"
+#include "core/members/rollback_fork_detection.h"
 #include "core/members/members_priv.h"
 #include "wire/messages.h"
 

@@ -3,7 +3,7 @@
  * deleted when no name that it lists refers to it, so it must list the names of both histories. */
 #include "core/merge/merge_task.h"
 
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/diverged_file_compare.h"
 #include "wire/hard_link_list.h"
 

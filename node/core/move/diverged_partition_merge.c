@@ -5,8 +5,8 @@
  * recovery has the other replicas stop too, and merges their copies by
  * rules/diverged_record_merge.h. The others then follow the first replica that has finished. */
 #include "base/name_quoting.h"
-#include "core/history/history.h"
-#include "core/members/fork_detection.h"
+#include "core/history/cluster_snapshots.h"
+#include "core/members/rollback_fork_detection.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/move/move_hold.h"

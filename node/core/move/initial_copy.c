@@ -10,7 +10,7 @@
 #include "core/move/move_priv.h"
 #include "core/replica/snapshot_audit_progress.h"
 #include "core/replica/replica_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/tree.h"
 #include "core/view/holders.h"
 #include "rules/key.h"

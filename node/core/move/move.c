@@ -3,7 +3,7 @@
  * make it come sooner.
  * Enters from boot (start), view (something changed) and swim (members); leaves to move_*.c. */
 #include "core/admin_log/admin_log.h"
-#include "core/history/history.h"
+#include "core/history/cluster_snapshots.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/move/initial_copy.h"

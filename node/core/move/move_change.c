@@ -13,7 +13,7 @@
 #include "core/move/move_priv.h"
 #include "core/move/quorum_change.h"
 #include "core/version/negotiate.h"
-#include "core/view/history_divergence.h"
+#include "core/view/abandoned_history_peers.h"
 
 enum { FORWARD_TIMEOUT_MS = 20000 }; /* longer than the survey before a forced removal */
 enum { PING_TIMEOUT_MS = 3000 };

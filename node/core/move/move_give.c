@@ -9,7 +9,7 @@
 #include "core/replica/replica.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 #include "rules/key.h"
 
 #include <stdlib.h>

@@ -4,11 +4,11 @@
 
 #include "core/coord/coord.h"
 #include "core/move/move.h"
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 #include "core/state/state.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
-#include "rules/recovery.h"
+#include "rules/partition_recovery_sources.h"
 
 enum {
     MOVE_STEP_MS = 100,      /* how often what is due is looked at, besides events */
@@ -75,7 +75,7 @@ struct move {
     struct timer step;
     uint64_t say_at_us; /* the next "waiting" */
     bool founding;
-    /* lost_state.c */
+    /* partition_state_loss.c */
     struct {
         uint32_t lacks_layout;  /* the newest that the lost state may have known; 0: none is lost */
         uint32_t marked_layout; /* the newest one whose partitions were made to recover */
@@ -139,7 +139,7 @@ struct move {
     } recovery_wait;
     uint64_t merge_advanced_us; /* when `merging` last changed */
     bool gives_up_unsynced; /* until no partition is recovering: see move_resume() */
-    /* shutdown_epoch.c */
+    /* raise_epoch_before_shutdown.c */
     struct fence {
         void (*done)(struct core *core); /* NULL: it has not begun */
         bool is_raised;
@@ -149,7 +149,7 @@ struct move {
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     uint32_t stripe;    /* that this node was asked for; 0: none */
-    struct surveys *surveys; /* tolerance_survey.c */
+    struct surveys *surveys; /* fault_tolerance_survey.c */
     /* move_give.c */
     struct gives *gives;
     struct hash128 *kept; /* a partition: its tree when all owners in reach had what it has */
@@ -271,7 +271,7 @@ void move_give_free(struct move *move);
 /* move_raise.c */
 void move_raises_init(struct move *move);
 void move_raises_free(struct move *move);
-/* lost_state.c */
+/* partition_state_loss.c */
 /* Extends the recovery of an older copy to the layouts that it learns meanwhile. */
 void move_forget_on_view_changed(struct core *core);
 /* Returns true if this node is the only replica in the layouts of an older copy, and a peer has

@@ -1,7 +1,8 @@
 /* move_recover: prepares the recovery of partitions in which this replica has lost state
  * (protocol/recovery.md#ways-to-recover). A round asks the other replicas for their state, lets
- * rules/recovery.h choose the sources, and has them record the epoch. move_hold.c then copies from
- * them. One round covers many partitions; those that must wait are tried again in the next. */
+ * rules/partition_recovery_sources.h choose the sources, and has them record the epoch. move_hold.c
+ * then copies from them. One round covers many partitions; those that must wait are tried again in
+ * the next. */
 #include <stdio.h>
 #include <stdlib.h>
 

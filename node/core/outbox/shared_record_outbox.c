@@ -3,7 +3,7 @@
 #include "core/outbox/shared_record_outbox.h"
 
 #include "core/ask/ask_priv.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 
 void outbox_init(struct core *core, struct outbox *outbox, const struct outbox_kind *kind)
 {

@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "core/ask/ask.h"
-#include "core/coord/usage/usage.h"
+#include "core/coord/usage/directory_usage_and_quotas.h"
 #include "core/quota/counter.h"
 #include "core/state/disk.h"
 #include "core/state/state.h"

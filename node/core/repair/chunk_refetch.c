@@ -14,7 +14,7 @@
 #include "core/view/view.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 
 #include <stdlib.h>
 

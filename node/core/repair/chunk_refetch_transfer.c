@@ -12,7 +12,7 @@
 #include "core/view/view.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 
 static uint64_t id_of_body(struct slice key, struct slice head)
 {

@@ -4,10 +4,10 @@
  * Enters from sync; leaves to the key's queue, rpc (TRANSFER), entropy_recheck.c, and sync_next. */
 #include "core/coord/lead.h"
 #include "core/repair/entropy_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/sync.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"

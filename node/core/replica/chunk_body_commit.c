@@ -9,7 +9,7 @@
  * (protocol/witnesses.md#roles). */
 #include "core/members/protocol_version.h"
 #include "core/replica/replica_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/state/chunk_body_store.h"
 #include "rules/chunk.h"
 #include "rules/key.h"

@@ -9,7 +9,7 @@
 #include "rules/chunk.h"
 #include "rules/compression_frames.h"
 #include "rules/key.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 #include "wire/pack.h"
 
 /* ---- Get and Part ---- */

@@ -3,7 +3,7 @@
  * and names the chunk that first had the body as its origin. The request succeeds only if the body
  * is here after the head has been committed, because the source may be deleted meanwhile. */
 #include "core/replica/replica_priv.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
 #include "rules/key.h"

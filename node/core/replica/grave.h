@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CORE_GRAVE_H
 #define TOYSTORE_CORE_GRAVE_H
 
-#include "core/replica/index_recount.h"
+#include "core/replica/index_counter_rebuild.h"
 #include "core/replica/replica.h"
 
 #define META_GRAVE "grave/"

@@ -1,7 +1,7 @@
 /* lease_recall_wait: delays a visible change of a record until every lease holder has confirmed the
  * recall, or its lease has expired (protocol/leases.md#key-leases). Meanwhile gets of the key
  * return the current record, without a lease. The operation then continues in replica_work(). */
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/replica/replica_priv.h"
 
 static void resume_op(struct core *core, struct replica_op *op)

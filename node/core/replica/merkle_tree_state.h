@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CORE_REPLICA_MERKLE_TREE_STATE_H
 #define TOYSTORE_CORE_REPLICA_MERKLE_TREE_STATE_H
 
-#include "core/replica/index_recount.h"
+#include "core/replica/index_counter_rebuild.h"
 
 struct tree {
     uint64_t count;

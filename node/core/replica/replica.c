@@ -4,8 +4,8 @@
  * slow disk delays nobody else. Enters from replica_request.c and local callers; leaves to the disk
  * (core/state/disk.c). */
 #include "core/lease/dir_change_log.h"
-#include "core/lease/subscriptions.h"
-#include "core/replica/retained_data_priv.h"
+#include "core/lease/directory_change_subscriptions.h"
+#include "core/replica/snapshot_only_data_priv.h"
 #include "core/replica/tree.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"

@@ -3,9 +3,9 @@
  * commit is asked for, as scans do that come after it: a newer era or a leadership that is noted
  * while an accept is on its way to the disk must see it, since its acknowledgement still counts.
  * What the disk then refuses is taken out again. */
-#include "core/members/fork_detection.h"
+#include "core/members/rollback_fork_detection.h"
 #include "core/replica/full_disk_deletes.h"
-#include "core/replica/retained_data_priv.h"
+#include "core/replica/snapshot_only_data_priv.h"
 #include "core/replica/tree.h"
 #include "core/replica/keys_awaiting_consensus.h"
 #include "core/retire/retire.h"
@@ -15,7 +15,7 @@
 #include "rules/diverged_record_merge.h"
 #include "rules/loss_list.h"
 #include "rules/key.h"
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 #include "rules/version.h"
 
 /* The keys of layouts have owners of their own (all members), so they are in no partition's tree:

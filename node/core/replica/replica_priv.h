@@ -6,7 +6,7 @@
 #include "core/replica/recent_writes_journal.h"
 #include "core/replica/listing_index.h"
 #include "core/replica/repair_data_flush.h"
-#include "core/replica/index_recount.h"
+#include "core/replica/index_counter_rebuild.h"
 #include "core/replica/replica.h"
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"

@@ -2,12 +2,12 @@
  * (protocol/replica-operations.md#operations, protocol/sloppy-quorum.md#sloppy-puts). Enters from
  * core.c; leaves to the key's queue (replica.c), and from its commit to the reply, and to who had
  * asked for the put (core/ask). TRANSFER and SYNC are next door (replica_transfer.c). */
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/members/protocol_version.h"
 #include "core/replica/full_disk_deletes.h"
 #include "core/replica/snapshot_audit_progress.h"
 #include "core/replica/hint.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "core/replica/keys_awaiting_consensus.h"

@@ -2,7 +2,7 @@
  * acknowledged before is made durable (protocol/replica-operations.md#store,
  * protocol/exclusive-put.md#durable-puts). */
 #include "base/bulk_buffer.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/chunk_body_store.h"
 #include "core/view/holders.h"

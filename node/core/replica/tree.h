@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_CORE_TREE_H
 #define TOYSTORE_CORE_TREE_H
 
-#include "core/replica/index_recount.h"
+#include "core/replica/index_counter_rebuild.h"
 #include "core/rpc/rpc.h"
 #include "wire/record.h"
 

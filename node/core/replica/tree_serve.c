@@ -3,7 +3,7 @@
  * (protocol/rebalancing.md#catching-up); a mute giver says so, to those that take together with
  * what it has, to others instead of it. Enters from dispatch.c; leaves to the disk or the keys'
  * queues, and to the reply. */
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/token_range.h"
 #include "core/replica/tree.h"

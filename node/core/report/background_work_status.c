@@ -4,7 +4,7 @@
 #include "core/report/background_work_status.h"
 
 #include "base/hash.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
 #include "core/repair/chunk_damage_status.h"

@@ -4,7 +4,7 @@
 #include "core/report/divergence_warnings.h"
 
 #include "base/name_quoting.h"
-#include "core/view/history_divergence.h"
+#include "core/view/abandoned_history_peers.h"
 
 #define OTHER_DECISION                                                                             \
     "see \"A member is from an abandoned history\" in toystore-trouble(7), and erase nothing"

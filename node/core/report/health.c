@@ -4,8 +4,8 @@
 #include "core/merge/merge_tasks.h"
 
 #include "base/name_quoting.h"
-#include "core/delegate/delegate.h"
-#include "core/history/history.h"
+#include "core/delegate/directory_delegation.h"
+#include "core/history/cluster_snapshots.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
 #include "core/repair/chunk_damage_status.h"
@@ -14,7 +14,7 @@
 #include "core/report/divergence_warnings.h"
 #include "core/report/background_work_status.h"
 #include "core/swim/swim_priv.h"
-#include "core/view/history_divergence.h"
+#include "core/view/abandoned_history_peers.h"
 #include "core/view/view.h"
 #include "rules/erasure_coding_layout.h"
 

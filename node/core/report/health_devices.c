@@ -2,7 +2,7 @@
  * that other members announce. A node reports each kind of warning once, with all the disks that it
  * concerns. */
 #include "base/name_quoting.h"
-#include "core/history/history.h"
+#include "core/history/cluster_snapshots.h"
 #include "core/members/members.h"
 #include "core/repair/chunk_damage_status.h"
 #include "core/replica/tree.h"

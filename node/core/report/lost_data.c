@@ -27,7 +27,7 @@
 #include "core/report/power_cut_torn_search.h"
 #include "core/view/view.h"
 #include "rules/admin_change_log.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/key.h"
 #include "wire/reports.h"
 

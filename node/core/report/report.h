@@ -22,7 +22,7 @@ struct reports {
     struct workload *workload;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */
-    struct pool surveys;               /* likewise (report_tolerance.c) */
+    struct pool surveys;               /* likewise (report_fault_tolerance.c) */
     struct pool collections;           /* of report_cluster.c */
     struct pool version_queries;       /* of member_versions.c */
     struct pool tops;                  /* of report_top.c */
@@ -83,7 +83,8 @@ void report_movements(struct core *core, struct arena *arena, struct status_repo
 struct survey_result;
 void report_reply_status(struct core *core, const struct rpc_origin *origin,
                          const struct survey_result *result);
-/* report_tolerance.c: makes a survey and then calls report_reply_status(); and those fields. */
+/* report_fault_tolerance.c: makes a survey and then calls report_reply_status(); and those fields.
+ */
 void report_tolerance(struct core *core, const struct rpc_origin *origin);
 void report_tolerance_fields(const struct core *core, struct survey_info *ret,
                              const struct survey_result *result);

@@ -12,7 +12,7 @@
 #include "core/report/report_cluster.h"
 
 #include "core/members/members.h"
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
 #include "wire/frame.h"

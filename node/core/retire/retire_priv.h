@@ -233,7 +233,7 @@ struct retire {
     struct forgetting forgetting;
     struct sweep sweep;
     uint64_t started_us;
-    struct map commands;         /* session -> struct command; command_sessions.c */
+    struct map commands;         /* session -> struct command; non_member_client_sessions.c */
     struct map earlier_sessions; /* of this process, as a set; session.c */
     struct map clean_sessions;   /* those of `past` that have ended cleanly, as a set; session.c */
     struct clean_end end;

@@ -12,7 +12,7 @@
  * was refused), retire_tell.c (somebody says so), coord_store.c and boot; leaves to
  * retire_propose.c. */
 #include "core/retire/clean_session_end.h"
-#include "core/retire/command_sessions.h"
+#include "core/retire/non_member_client_sessions.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/state/state.h"

@@ -4,7 +4,7 @@
  * leaves to: rpc_peer.c, rpc_serve.c, and back to the callers. */
 #include "core/members/members.h"
 #include "core/rpc/rpc_priv.h"
-#include "core/state/load_counters.h"
+#include "core/state/request_load_counters.h"
 #include "wire/methods.h"
 
 #include <stdlib.h>

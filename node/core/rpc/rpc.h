@@ -97,7 +97,8 @@ struct rpc_origin {
     uint64_t conn; /* 0: this node itself, id names the pending call */
     uint32_t id;
     bool notify; /* no answer is wanted; rpc_reply then drops it */
-    bool is_load; /* it reads or writes data, and its reply is counted (state/load_counters.h) */
+    bool is_load;   /* it reads or writes data, and its reply is counted
+                       (state/request_load_counters.h) */
     bool is_client; /* background work yields to it (state/pace.h) */
     uint32_t size;
     uint64_t began_us;

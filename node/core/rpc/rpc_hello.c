@@ -1,6 +1,6 @@
 /* rpc_hello: both sides of the first words on a connection: which protocol, which cluster, who.
  * Nodes of different clusters never talk, whatever addresses they were given. */
-#include "core/members/fork_detection.h"
+#include "core/members/rollback_fork_detection.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/rollback_detection.h"
@@ -70,7 +70,7 @@ static bool read_greeting(const struct core *core, const struct inbound *inbound
 }
 
 /* Returns false if the sender of a reply is a member that is kept out
- * (core/view/history_divergence.h). */
+ * (core/view/abandoned_history_peers.h). */
 static bool admits_callee(struct core *core, const char *host, struct slice result,
                           const struct hello_progress_reply *reply)
 {

@@ -5,7 +5,7 @@
 #include "core/members/protocol_version.h"
 #include "core/rpc/outdated_clients.h"
 #include "core/rpc/rpc_priv.h"
-#include "rules/access_scope.h"
+#include "rules/credential_access_scope.h"
 #include "wire/methods.h"
 
 #include <stdio.h>

@@ -84,8 +84,8 @@ struct core_event {
     uint64_t conn;
     struct address from;
     bool client_only; /* OPENED: who calls has a client's certificate, and is never a member */
-    const char *
-        right; /* OPENED: he may do this alone (rules/access_scope.h); NULL: all that clients may */
+    const char *right;  /* OPENED: he may do this alone (rules/credential_access_scope.h); NULL: all
+                           that clients may */
     struct blob *bytes; /* borrowed: the core takes a reference of its own if it keeps it */
     struct resume resume;
     int status;
@@ -121,7 +121,7 @@ enum action_type {
     ACTION_ROOM,     /* resume: how much room the store's disk has */
     ACTION_PURGE,    /* resume, batch: only its keys count; see disk_purge() */
     ACTION_BODY,     /* resume, key, body_call: see chunk_body_store.h */
-    ACTION_WORK,     /* work: to be run, on any thread; see offloaded_work.h */
+    ACTION_WORK,     /* work: to be run, on any thread; see large_value_computation.h */
     ACTION_SCRATCH,  /* conn: a temporary file; scratch_job, resume: see scratch_file_job.h */
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */

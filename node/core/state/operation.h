@@ -1,12 +1,13 @@
 /* operation: what every asynchronous operation of this room shares: named states with allowed
  * successors, one short function per state, exactly one answer.
  *
- * A file lists its states as base/state_table.h describes, and passes them to OPERATION_TABLE. */
+ * A file lists its states as base/async_state_machine.h describes, and passes them to
+ * OPERATION_TABLE. */
 #ifndef TOYSTORE_CORE_OPERATION_H
 #define TOYSTORE_CORE_OPERATION_H
 
 #include "base/pool.h"
-#include "base/state_table.h"
+#include "base/async_state_machine.h"
 #include "core/state/event.h"
 
 struct operation;

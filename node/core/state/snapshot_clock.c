@@ -3,7 +3,7 @@
 #include "core/state/state.h"
 #include "rules/snapshot_settings_edit.h"
 #include "rules/key.h"
-#include "rules/old_versions.h"
+#include "rules/versions_kept_for_snapshots.h"
 #include "wire/messages.h"
 
 /* The stored clock is this far ahead, so that it is written once a second at most. */

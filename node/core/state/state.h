@@ -28,7 +28,7 @@ struct core_hooks {
     void (*member)(struct core *core, enum toystore_event_type type, const struct member *member);
     /* A member has answered this storage node's Hello with its clocks: see swim_clock_greeted(). */
     void (*greeted)(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us);
-    /* The history in a Hello: see core/view/history_divergence.h. */
+    /* The history in a Hello: see core/view/abandoned_history_peers.h. */
     void (*describe_lineage)(const struct core *core, node_id receiver, struct buf *out);
     bool (*hear_lineage)(struct core *core, const struct rpc_greeting *greeting);
     bool (*keeps_out)(const struct core *core, node_id id);
@@ -128,7 +128,7 @@ struct core {
     /* From this time on, it knows the cluster's time; 0 until it has heard a storage node's clock. */
     uint64_t clock_learned_us;
     struct snapshot_clock snapshot_clock;
-    struct retention retention; /* from the history settings (core/history/history.h) */
+    struct retention retention; /* from the history settings (core/history/cluster_snapshots.h) */
     struct prng prng;
     struct actions *out; /* valid inside core_start and core_step */
     struct heap timers;
@@ -158,7 +158,7 @@ struct core {
     size_t calls_open;      /* EVENT_CALLs not yet answered */
     struct timer leave_timer;
     struct list disk_answers; /* see disk.c */
-    struct list works;        /* see offloaded_work.c */
+    struct list works;        /* see large_value_computation.c */
     uint64_t changed_us;      /* see timer_set_poll() */
     struct boot *boot;        /* while the disk is read at the start, then NULL */
 

@@ -8,7 +8,7 @@
 #include "core/ask/ask.h"
 #include "core/members/protocol_version.h"
 #include "core/replica/replica.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/retire/open_file_query.h"
 #include "core/retire/retire.h"
 #include "core/state/operation.h"

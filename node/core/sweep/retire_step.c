@@ -1,7 +1,7 @@
 /* retire_step: looks, every so often and when something has changed, at which sessions are to be
  * retired, whom to tell, and what can be swept. Enters from boot and retire_wake; leaves to
  * retire_propose.c, retire_tell.c, retired_session_pruning.c and retire_sweep.c. */
-#include "core/retire/command_sessions.h"
+#include "core/retire/non_member_client_sessions.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/view/view.h"

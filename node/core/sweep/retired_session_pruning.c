@@ -5,7 +5,7 @@
  * is due, each node forgets the sessions in it that it has swept: it deletes their records, and
  * then removes them from its list. The range goes on fencing them, so no clock and no answer here
  * decides whether a late operation is refused. A mistake only retires a session that still runs. */
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 #include "core/retire/open_file_query.h"

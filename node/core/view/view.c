@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "rules/key.h"
-#include "rules/recovery.h"
+#include "rules/partition_recovery_sources.h"
 
 struct views *views_new(struct core *core)
 {

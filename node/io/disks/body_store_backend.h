@@ -6,7 +6,7 @@
 #include <toystore/store.h>
 
 #include "core/state/event.h"
-#include "io/disks/workers.h"
+#include "io/disks/disk_io_threads.h"
 #include "io/store/reader_threads.h"
 
 /* The store, worker threads and callbacks that a body store uses. No callback may call back into

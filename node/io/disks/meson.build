@@ -23,7 +23,7 @@ disks_sources = files(
   'packs_write.c',
   'key_value_body_store.c',
   'shared_chunk_bodies.c',
-  'workers.c',
+  'disk_io_threads.c',
   'write_health.c',
   '../store/chunk_body_commits.c',
   )

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/prng.h"
 #include "io/disks/pack_file.h"
-#include "io/disks/workers.h"
+#include "io/disks/disk_io_threads.h"
 
 #define TRIAL_FILE ".toystore-trial"
 

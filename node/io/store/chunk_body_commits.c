@@ -4,7 +4,7 @@
 
 #include "base/text_file.h"
 #include "core/members/identity.h"
-#include "core/rollback_status.h"
+#include "core/data_directory_rollback_status.h"
 #include "core/losses/losses.h"
 #include "io/disks/body_store_backend.h"
 #include "io/store/ledger.h"

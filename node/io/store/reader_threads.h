@@ -14,7 +14,7 @@
 #ifndef TOYSTORE_IO_STORE_READER_THREADS_H
 #define TOYSTORE_IO_STORE_READER_THREADS_H
 
-#include "io/disks/workers.h"
+#include "io/disks/disk_io_threads.h"
 #include "io/store/async_row_fetch.h"
 
 struct readers;

@@ -1,7 +1,7 @@
 /* The index of incremental backups: whatever decodes also survives encoding. */
 #include "fuzz.h"
 
-#include "backup/write/index.h"
+#include "backup/write/incremental_index.h"
 #include "tree/paths.h"
 
 #include <stdlib.h>

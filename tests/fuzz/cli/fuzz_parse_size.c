@@ -1,7 +1,7 @@
 /* Sizes on the command line: an accepted size agrees with floating-point arithmetic. */
 #include "fuzz.h"
 
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #include <ctype.h>
 #include <stdlib.h>

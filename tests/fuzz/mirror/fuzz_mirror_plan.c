@@ -5,7 +5,7 @@
 
 #include "fuzz_space.h"
 #include "mirror/format/needed_files.h"
-#include "mirror/format/plan.h"
+#include "mirror/format/tree_diff_plan.h"
 
 static const struct tree_entry directory = {.attr.mode = S_IFDIR | 0755};
 static const struct tree_entry file = {.attr = {.mode = S_IFREG | 0644, .size = 100000}};

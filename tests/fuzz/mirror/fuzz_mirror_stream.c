@@ -3,7 +3,7 @@
 #include "fuzz.h"
 
 #include "base/hash.h"
-#include "mirror/format/stream.h"
+#include "mirror/format/sender_receiver_messages.h"
 
 static void check_hello(struct slice bytes)
 {

@@ -6,7 +6,7 @@
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 #include "rules/snapshot_settings_edit.h"
 
 enum { CHUNK_SIZE = 100000, POOL_SIZE = 1000000, MINUTE_US = 10000000, PATIENCE_MS = 45000 };

@@ -5,7 +5,7 @@
 #include "../mounted.h"
 #include "../rule.h"
 
-#include "core/delegate/delegate_priv.h"
+#include "core/delegate/directory_delegation_priv.h"
 #include "rules/key.h"
 
 #include <stdio.h>

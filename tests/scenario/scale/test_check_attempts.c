@@ -4,7 +4,7 @@
 #include "../cluster.h"
 
 #include "core/check/check.h"
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 
 enum { NODES = 3, NOBODY = NODES, MINUTE_S = 60, DAY_S = 86400, WEEK_S = 7 * DAY_S };
 

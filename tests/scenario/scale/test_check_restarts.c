@@ -5,7 +5,7 @@
 #include "pieces.h"
 
 #include "core/check/check_priv.h"
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #include "../snapshots/take.h"
 
 #include "../../sim/body_model.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 
 enum { BATCH = RETAINED_ROUND_NOTES + 100, MINUTE_US = 10000000, PATIENCE_S = 120 };
 

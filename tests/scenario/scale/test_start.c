@@ -6,8 +6,8 @@
 
 #include "core/repair/entropy_priv.h"
 #include "core/replica/grave.h"
-#include "core/replica/index_recount.h"
-#include "core/replica/retained_data.h"
+#include "core/replica/index_counter_rebuild.h"
+#include "core/replica/snapshot_only_data.h"
 #include "core/replica/tree.h"
 #include "core/shutdown_summary.h"
 #include "rules/key.h"

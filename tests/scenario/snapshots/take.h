@@ -4,7 +4,7 @@
 
 #include "../cluster.h"
 
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "rules/snapshot_settings_edit.h"
 
 #define MINUTE_MS 60000U

@@ -6,7 +6,7 @@
 #include "story.h"
 #include "take.h"
 
-#include "core/replica/retained_data_priv.h"
+#include "core/replica/snapshot_only_data_priv.h"
 #include "io/store/value_files.h"
 
 enum { NODES = 3, FILE_BYTES = 4000, SNAPSHOT_COUNT = 40, SYNC_MS = 400, ENTRY_HEAD_MAX = 64 };

@@ -4,7 +4,7 @@
 #include "../../sim/body_model.h"
 #include "../rule.h"
 
-#include "core/history/history_priv.h"
+#include "core/history/cluster_snapshots_priv.h"
 #include "rules/key.h"
 
 enum { MINUTE_MS = 60000, VALUE_SIZE = 6000 };

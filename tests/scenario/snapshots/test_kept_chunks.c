@@ -3,7 +3,7 @@
 #include "../mounted.h"
 #include "take.h"
 
-#include "core/replica/retained_data.h"
+#include "core/replica/snapshot_only_data.h"
 
 enum { NODES = 3, FREED_MS = 20000 };
 

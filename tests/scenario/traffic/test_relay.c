@@ -3,7 +3,7 @@
 
 #include "../rule.h"
 #include "core/coord/relay/chunk_relay.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 
 enum { C = 2, LARGE = 256 << 10, PATIENCE_MS = 800 /* before the first measurement */ };
 

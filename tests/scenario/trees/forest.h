@@ -6,7 +6,7 @@
 
 #include "base/scratch_file.h"
 #include "io/temporary_file.h"
-#include "vfs/owned_call_result.h"
+#include "vfs/call_result_copy.h"
 
 #include <stdio.h>
 

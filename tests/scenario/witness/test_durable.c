@@ -2,7 +2,7 @@
  * missed something that A and the witness have fsynced. */
 #include "witnessed.h"
 
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 
 static bool is_surveyed;
 static int reported;

@@ -4,7 +4,7 @@
 #include "../published.h"
 #include "../rule.h"
 #include "../snapshots/take.h"
-#include "core/move/tolerance_survey.h"
+#include "core/move/fault_tolerance_survey.h"
 #include "core/view/view.h"
 #include "rules/request_flags.h"
 

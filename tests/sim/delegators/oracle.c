@@ -3,7 +3,7 @@
  * holder or a snapshot can show. These checks count disks, so they run only in plans whose three
  * replicas never change. */
 #include "sim/delegators/delegators.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 #include "rules/version.h"
 #include "wire/record.h"
 

@@ -8,7 +8,7 @@
  * A late announcement alone is no excuse, and neither is an outage of other nodes. */
 #include "sim/open_files/open_files.h"
 
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/retire/retire.h"
 #include "fs/core/store/keys.h"
 #include "rules/open_files.h"

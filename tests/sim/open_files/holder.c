@@ -2,7 +2,7 @@
  * first error ends the session. A holder that writes changes only blocks of its own. */
 #include "sim/open_files/open_files.h"
 
-#include "fs/core/content/content.h"
+#include "fs/core/content/open_file_content.h"
 #include "fs/core/inodes/inode.h"
 
 #include <fcntl.h>

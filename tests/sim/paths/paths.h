@@ -9,7 +9,7 @@
 
 #include "sim/cell.h"
 #include "sim/movers.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 
 enum {
     PATH_SERVERS = 4,

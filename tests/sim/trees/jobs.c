@@ -3,7 +3,7 @@
 #include "tree/copy.h"
 #include "tree/paths.h"
 #include "tree/trash_job.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_trash.h"
 #include "wire/messages.h"
 

@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_SIM_TREES_H
 #define TOYSTORE_SIM_TREES_H
 
-#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/snapshot_view_backend.h"
 #include "sim/movers.h"
 #include "tree/clone.h"
 #include "tree/trash_background_purge.h"

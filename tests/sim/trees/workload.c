@@ -1,7 +1,7 @@
 /* workload: starts the jobs and the trash keepers, and verifies the end; see trees.h. */
 #include "sim/trees/trees.h"
 
-#include "fs/core/store/internal_record.h"
+#include "fs/core/store/internal_record_io.h"
 #include "sim/references.h"
 #include "tree/trash_list.h"
 #include "vfs/vfs_trace.h"

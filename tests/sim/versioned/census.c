@@ -4,7 +4,7 @@
 
 #include "base/map.h"
 #include "fs/core/store/op_id_encoding.h"
-#include "vfs/versions/repair_helpers.h"
+#include "vfs/versions/version_store_maintenance.h"
 #include "vfs/vfs_hidden_bucket_dirs.h"
 
 #include <stdlib.h>

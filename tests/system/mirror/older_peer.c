@@ -1,7 +1,7 @@
 /* Copies a sender's stream from standard input to standard output, and makes each side take the
  * other for one of protocol version 5: that HELLO has no operands, and is never answered by WAIVE.
  */
-#include "mirror/format/stream.h"
+#include "mirror/format/sender_receiver_messages.h"
 
 #include <stdlib.h>
 #include <unistd.h>

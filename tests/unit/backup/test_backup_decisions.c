@@ -3,7 +3,7 @@
 
 #include "backup/write/bucket_index_entries.h"
 #include "backup/write/change_detection.h"
-#include "backup/write/index.h"
+#include "backup/write/incremental_index.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 
 #include "backup/restore/deferred_bucket_members.h"
 #include "backup/restore/hard_link_targets.h"
-#include "backup/path_map.h"
+#include "backup/scratch_path_map.h"
 #include "backup/write/path_table_join.h"
 #include "base/prng.h"
 #include "tree/paths.h"

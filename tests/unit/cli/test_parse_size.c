@@ -1,4 +1,4 @@
-/* Sizes and counts on the command line (client/size.h). */
+/* Sizes and counts on the command line (client/size_parser.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/base.h"
-#include "client/size.h"
+#include "client/size_parser.h"
 
 #define GIB (UINT64_C(1) << 30)
 

@@ -4,8 +4,8 @@
 #include "base/hash.h"
 #include "client/overlay/mirror_journal.h"
 #include "mirror/format/needed_files.h"
-#include "mirror/format/plan.h"
-#include "mirror/format/stream.h"
+#include "mirror/format/tree_diff_plan.h"
+#include "mirror/format/sender_receiver_messages.h"
 
 enum { COUNT = 20000, LARGE_EVERY = 2999, LARGE_SIZE = 65000 };
 

@@ -1,4 +1,4 @@
-/* Trees as tables in a scratch space (tree/tree.h), and the pairing of two
+/* Trees as tables in a scratch space (tree/directory_tree_table.h), and the pairing of two
  * (tree/tree_entry_matching.h). */
 #include "tree_fixture.h"
 

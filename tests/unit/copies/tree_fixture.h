@@ -1,4 +1,5 @@
-/* Builds trees (tree/tree.h) from text, in a scratch space whose cache holds only a few entries. */
+/* Builds trees (tree/directory_tree_table.h) from text, in a scratch space whose cache holds only a
+ * few entries. */
 #ifndef TOYSTORE_TESTS_TREE_FIXTURE_H
 #define TOYSTORE_TESTS_TREE_FIXTURE_H
 

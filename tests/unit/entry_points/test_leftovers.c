@@ -9,8 +9,8 @@
 
 #include "../store_double.h"
 
-#include "fs/core/requests/cleanup_retry.h"
-#include "vfs/vfs_atomic_install.h"
+#include "fs/core/requests/file_cleanup_retry.h"
+#include "vfs/vfs_file_install.h"
 #include "vfs/vfs_priv.h"
 
 enum { LARGE = 600000, SMALL = 4096, STEPS_MAX = 200000, LONG_MS = 200000 };

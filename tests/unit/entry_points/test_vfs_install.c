@@ -9,7 +9,7 @@
 #include "../store_double.h"
 
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_atomic_install.h"
+#include "vfs/vfs_file_install.h"
 #include "wire/hard_link_list.h"
 
 #include <stdio.h>

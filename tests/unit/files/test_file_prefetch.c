@@ -8,7 +8,7 @@
 #include "fs_calls.h"
 
 #include "fs/core/listing/file_prefetch.h"
-#include "fs/core/store/prefetch.h"
+#include "fs/core/store/metadata_prefetch.h"
 
 enum { FILES = 200, NAME_SIZE = 16 };
 

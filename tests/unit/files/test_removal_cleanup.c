@@ -10,8 +10,8 @@
 
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/segments.h"
-#include "fs/core/handover/handover.h"
-#include "fs/core/requests/cleanup_retry.h"
+#include "fs/core/handover/mount_handover.h"
+#include "fs/core/requests/file_cleanup_retry.h"
 #include "vfs/vfs.h"
 
 enum { ONE_CHUNK = 33 << 10, CLEANUP_MS = 8000, LONG_MS = 30 * 60 * 1000, IN_FLIGHT = 64 };

@@ -5,8 +5,8 @@
 
 #include "store_double.h"
 
-#include "fs/core/changes/changes_missed_during_handover.h"
-#include "fs/core/handover/handover.h"
+#include "fs/core/changes/changes_during_mount_handover.h"
+#include "fs/core/handover/mount_handover.h"
 #include "fs/core/listing/readdir.h"
 #include "mount/handover/saved_mount_state.h"
 #include "mount/snapshot_request_routing.h"

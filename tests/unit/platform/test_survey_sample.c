@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "core/replica/retained_data_priv.h"
+#include "core/replica/snapshot_only_data_priv.h"
 #include "core/state/chunk_body_store.h"
 #include "rules/key.h"
 #include "wire/values.h"

@@ -1,4 +1,4 @@
-/* The threads of a lane (io/disks/workers.h). */
+/* The threads of a lane (io/disks/disk_io_threads.h). */
 #include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "io/disks/workers.h"
+#include "io/disks/disk_io_threads.h"
 
 #include "base/clock.h"
 

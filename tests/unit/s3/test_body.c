@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/bulk_buffer.h"
-#include "embed/worker_thread_access.h"
+#include "embed/bulk_threads_for_servers.h"
 #include "s3/request_state.h"
 
 #include "replay.h"

@@ -2,7 +2,7 @@
 #include "core/coord/get/chunk_decoding.h"
 
 #include "base/bulk_buffer.h"
-#include "core/state/offloaded_work.h"
+#include "core/state/large_value_computation.h"
 #include "rules/chunk.h"
 #include "rules/compression_frames.h"
 

@@ -4,7 +4,7 @@
 #define TOYSTORE_CORE_COORD_GET_CHUNK_DECODING_H
 
 #include "core/rpc/rpc.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 
 /* Receives the held-back Get reply, and the chunk's contents, or NULL if they could not be
  * decoded. */

@@ -3,7 +3,7 @@
  * chunk. */
 #include "core/coord/quorum_call.h"
 #include "rules/chunk.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 
 enum { QUORUM_STATES(FOOTPRINT) };
 

@@ -26,7 +26,7 @@
 #include "rules/compression_frames.h"
 #include "rules/key.h"
 #include "rules/lost_chunk.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 
 #include <stdlib.h>
 

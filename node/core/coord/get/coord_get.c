@@ -7,7 +7,7 @@
 #include "core/lease/dir_cache.h"
 #include "core/members/protocol_version.h"
 #include "rules/request_flags.h"
-#include "rules/get_result_timestamp.h"
+#include "rules/read_result_snapshot_stamp.h"
 #include "rules/sloppy_put_in_snapshot.h"
 
 #define STATE(name) GET_##name

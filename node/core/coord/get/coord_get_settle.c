@@ -4,7 +4,7 @@
  *
  * Enters from: coord_get.c. Leaves to: REPAIR (coord_put.c), TRANSFER (replica_transfer.c). */
 #include "core/coord/get/coord_get.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 
 /* ---- settling ---- */
 

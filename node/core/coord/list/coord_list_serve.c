@@ -3,7 +3,7 @@
  *
  * Enters from: dispatch.c. Leaves to: replica/listing_read.c, then the reply. */
 #include "core/coord/coord_priv.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/replica/listing_index.h"
 #include "core/view/view.h"
 

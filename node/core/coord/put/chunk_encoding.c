@@ -3,10 +3,10 @@
 
 #include "base/bulk_buffer.h"
 #include "core/members/protocol_version.h"
-#include "core/state/offloaded_work.h"
+#include "core/state/large_value_computation.h"
 #include "rules/compression_frames.h"
 #include "rules/key.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* chunk_encoding: compresses, checksums and codes the value of an immutable key, before it is
- * stored. A large value is encoded on a worker thread (state/offloaded_work.h), so that the event
- * loop does not read it. */
+ * stored. A large value is encoded on a worker thread (state/large_value_computation.h), so that
+ * the event loop does not read it. */
 #ifndef TOYSTORE_CORE_COORD_PUT_CHUNK_ENCODING_H
 #define TOYSTORE_CORE_COORD_PUT_CHUNK_ENCODING_H
 

@@ -4,11 +4,11 @@
 #include "base/bulk_buffer.h"
 #include "core/coord/witness_failover.h"
 #include "core/members/protocol_version.h"
-#include "core/rpc/record_transfer.h"
+#include "core/rpc/send_record_to_member.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
 #include "rules/request_flags.h"
-#include "rules/shards.h"
+#include "rules/reed_solomon_shards.h"
 #include "wire/pack.h"
 
 static struct transfer_request transfer_head(const struct quorum_call *call)

@@ -11,7 +11,7 @@
 #include "core/replica/hint.h"
 #include "core/replica/keys_awaiting_consensus.h"
 #include "core/rpc/rpc_delta.h"
-#include "rules/delegation.h"
+#include "rules/directory_delegation.h"
 
 enum { TELL_FROM_US = 300 };
 

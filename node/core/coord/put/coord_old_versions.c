@@ -1,10 +1,10 @@
 /* coord_old_versions: keeps the version that a put replaces, if a snapshot shows it
  * (protocol/snapshots.md#mutable-keys).
  *
- * Old values stay in the register while it has room (rules/old_versions.h). Otherwise each large
- * one is first stored as a copy, an immutable key that is deleted as soon as the put is chosen. Its
- * replicas keep it as they keep every deleted chunk (core/replica/retained_data.h). If the copy
- * fails, the value stays in the register. */
+ * Old values stay in the register while it has room (rules/versions_kept_for_snapshots.h).
+ * Otherwise each large one is first stored as a copy, an immutable key that is deleted as soon as
+ * the put is chosen. Its replicas keep it as they keep every deleted chunk
+ * (core/replica/snapshot_only_data.h). If the copy fails, the value stays in the register. */
 #include "core/coord/put/coord_put.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"

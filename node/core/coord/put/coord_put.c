@@ -9,7 +9,7 @@
 #include "core/coord/witness_failover.h"
 #include "core/coord/coord_own.h"
 #include "core/coord/lead.h"
-#include "core/lease/grant.h"
+#include "core/lease/key_lease_grant.h"
 #include "core/members/protocol_version.h"
 
 #include <stdlib.h>

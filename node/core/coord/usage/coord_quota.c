@@ -4,7 +4,7 @@
  * usage that was last stored. */
 #include "core/coord/coord_priv.h"
 #include "core/coord/quorum_call.h"
-#include "core/coord/usage/usage.h"
+#include "core/coord/usage/directory_usage_and_quotas.h"
 #include "core/members/protocol_version.h"
 #include "core/view/view.h"
 

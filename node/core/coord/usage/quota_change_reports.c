@@ -3,7 +3,7 @@
  * later, the node reads the list of quotas and reports those of the directories that are in it, so
  * no request waits. A report that fails is repeated. */
 #include "core/coord/coord_priv.h"
-#include "core/coord/usage/usage.h"
+#include "core/coord/usage/directory_usage_and_quotas.h"
 #include "core/members/protocol_version.h"
 
 #include <stdlib.h>

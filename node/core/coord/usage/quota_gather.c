@@ -5,7 +5,7 @@
  * Normal path: one Gather request goes to each live member. The member flushes its file layer and
  * then its relay, and replies. If a member is dead or silent, the result is UNAVAILABLE. */
 #include "core/coord/coord_priv.h"
-#include "core/coord/usage/usage.h"
+#include "core/coord/usage/directory_usage_and_quotas.h"
 #include "core/members/members.h"
 #include "core/members/protocol_version.h"
 

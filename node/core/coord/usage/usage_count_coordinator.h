@@ -7,7 +7,7 @@
 
 #include "core/coord/coord_priv.h"
 #include "core/coord/usage/directory_usage_totals.h"
-#include "core/coord/usage/usage.h"
+#include "core/coord/usage/directory_usage_and_quotas.h"
 #include "core/state/scratch_file_job.h"
 
 enum { SUMS_MAX = 64 /* most usage counts that run at once */ };
