@@ -13,7 +13,7 @@ grep -qE "$access" fs/mount/procfs_access.c || {
 # mount_namespace.c runs before the mount exists, remote_change_replay.c only keeps the descriptor open, and
 # new_process.c compares a prefix.
 if grep -rnE --include='*.c' "$access" "$@" |
-    grep -vE '^fs/mount/(proc\.c|mount_namespace\.c:.*ns/mnt|notify/remote_change_replay\.c:.*int proc =|handover/new_process\.c:.*strncmp)'; then
+    grep -vE '^fs/mount/(procfs_access\.c|mount_namespace\.c:.*ns/mnt|notify/remote_change_replay\.c:.*int proc =|handover/new_process\.c:.*strncmp)'; then
     echo "these lines access /proc directly; use the functions of fs/mount/procfs_access.h"
     exit 1
 fi

@@ -96,9 +96,9 @@ void packs_set_standing(struct bodies *bodies, enum index_standing standing);
 /* Returns true if bodies that the index does not list are being kept for a recovery from other
  * members. */
 bool packs_await_recovery(struct bodies *bodies);
-/* While `is_lossy`, keeps unindexed bodies even after a recovery: that may have missed their
- * chunks' records, and a newer data directory may be put back. Call it before
- * packs_set_standing(). */
+/* Chunk bodies that the index lacks are normally freed once the node has recovered from its peers.
+ * While `is_lossy`, they stay: the recovery may have missed their records, and an administrator may
+ * still restore a newer data directory that has them. Call it before packs_set_standing(). */
 void packs_set_recovery_lossy(struct bodies *bodies, bool is_lossy);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);

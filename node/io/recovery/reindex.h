@@ -17,8 +17,8 @@ int reindex(struct toystore_store *store, const char *checkpoint, struct repair_
 /* Recreates a record's entries in the token (hash tree) index and the listing index, if they are
  * lost. */
 int reindex_record(struct toystore_store *store, struct slice key);
-/* Repairs the entries of a key that the token index has. Returns 1 if its record was lost, and is
- * now marked as corrupt. */
+/* Checks that a key found in the token (hash tree) index has a record. If the record was lost,
+ * stores one that is marked as corrupt, and returns 1. */
 int reindex_token(struct toystore_store *store, struct slice key);
 
 /* The position of a running rebuild of the listing index. */

@@ -65,8 +65,8 @@ enum relay_outcome {
  * nothing about that replica. */
 enum relay_outcome relay_on_reply(struct core *core, struct relay *relay, unsigned member,
                                   const struct rpc_answer *answer);
-/* Stops relying on the relay. Returns the replicas that the caller must send the Transfer to; the
- * call no longer counts them as asked. */
+/* Stops relying on the relay to pass the chunk on. Returns a bit for each replica to which the
+ * caller must now send the chunk itself, and marks those as not yet asked in relay->call. */
 uint32_t relay_take_back(struct core *core, struct relay *relay);
 /* Records the relay node's speed, for later choices. Call it when the chunk has its quorum. */
 void relay_on_quorum(struct core *core, struct relay *relay);
