@@ -7,7 +7,7 @@ endforeach
 # The test counts the basic blocks that the cleanup of removed files executes.
 counted_sources = []
 foreach name : ['chunks/burial', 'chunks/unlink_sync_batch', 'chunks/reclaim', 'chunks/reclaim_backlog', 'chunks/reclaim_requests',
-                'chunks/reclaim_throttle', 'store/pending_cleanups']
+                'chunks/reclaim_throttle', 'store/pending_file_cleanups']
   counted_sources += files('../../../fs/core/' + name + '.c')
 endforeach
 counted_cleanup = static_library('counted_cleanup', counted_sources, include_directories: include,
