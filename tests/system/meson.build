@@ -11,8 +11,9 @@ shared_module('loop_bytes', 'lib/loop_bytes.c', name_prefix: 'lib', dependencies
 shared_module('sync_count', 'lib/sync_count.c', name_prefix: 'lib', override_options: ['b_sanitize=none'])
 shared_module('wait_count', 'lib/wait_count.c', name_prefix: 'lib', dependencies: threads,
   c_args: '-U_FORTIFY_SOURCE', override_options: ['b_sanitize=none'])
+# With _FORTIFY_SOURCE, the headers would define poll() themselves.
 shared_module('expired_waits', 'lib/expired_waits.c', name_prefix: 'lib', dependencies: dependency('dl'),
-  override_options: ['b_sanitize=none'])
+  c_args: '-U_FORTIFY_SOURCE', override_options: ['b_sanitize=none'])
 shared_module('table_reads', 'lib/table_reads.c', name_prefix: 'lib', dependencies: dependency('dl'),
   override_options: ['b_sanitize=none'])
 shared_module('visible_close', 'lib/visible_close.c', name_prefix: 'lib', dependencies: dependency('dl'),

@@ -2,7 +2,6 @@
  * times out, and each nanosleep(), appends a line with its requested milliseconds to
  * $EXPIRED_WAITS. Time spent computing, or waiting for a processor, is not recorded. Neither are
  * the waits of child processes, which overlap those of their parent. */
-#undef _FORTIFY_SOURCE /* it would define poll() itself */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
