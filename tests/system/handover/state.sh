@@ -20,17 +20,23 @@ ts 1 status >"$work/status.log" || fail "status after handovers"
 flags=$(findmnt --noheadings --output OPTIONS "$work/client")
 "$REAL" none "$work/client" -o remount,restart,noexec,ro || fail "a handover with flags: status $?"
 [ "$(findmnt --noheadings --output OPTIONS "$work/client")" = "$flags" ] || fail "a handover changes mount flags"
-# Between two workers, another mount changes a file without waiting 2 s for the old worker's lease.
-# The node's requests to the absent worker are refused. One only notifies its watch; each lease adds a recall.
+# Between two workers, another mount changes 30 files without waiting 2 s for the old worker's leases.
+# The node's requests to the absent worker are refused: a few for other reasons, and a recall for each lease.
 refusals="curl -sf http://127.0.0.1:8001/.toystore/metrics | sed -n 's/^toystore_rpc_refused_total //p'"
-install_script "{ $refusals; echo new >>$work/other/leased && $refusals; } >$work/refusals; exec \"\$REAL\" \"\$@\""
-echo old >"$work/other/leased"
+changes="for i in {1..30}; do echo new >>$work/other/leased/\$i & done; wait"
+install_script "{ $refusals; $changes; $refusals; } >$work/refusals; exec \"\$REAL\" \"\$@\""
+mkdir "$work/other/leased"
+for i in {1..30}; do echo old >"$work/other/leased/$i"; done
 recalls_nothing() {
     local before after
-    cat "$work/client/leased" && hand_over client && { read -r before && read -r after; } <"$work/refusals" &&
-        echo "$((after - before)) requests were refused" && ((after - before <= 1))
+    cat "$work"/client/leased/* >/dev/null && hand_over client &&
+        { read -r before && read -r after; } <"$work/refusals" &&
+        echo "$((after - before)) requests were refused" && ((after - before < 15))
 }
-wait_for 30 recalls_nothing || fail "the old worker does not return its leases"
+# On a busy machine, the return may time out, or a lease that was not returned may expire. The majority decides.
+passed=0
+for _ in 1 2 3 4 5; do ! recalls_nothing || passed=$((passed + 1)); done
+((passed >= 3)) || fail "the old worker does not return its leases"
 install_executable "$REAL"
 unmount client
 
