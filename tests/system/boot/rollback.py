@@ -188,7 +188,8 @@ def main() -> None:
     run("cp", "-a", MODEL, f"model-{STAGE}")
     if STAGE == "held":
         near.run("cp", "-r", "data", "copy-held")
-        near.run("rm", "-r", "copy-held", status=3)
+        near.run("cp", "-r", "data", "removed-held")
+        assert "the upgrade of the cluster is not finished" in near.run("rm", "-r", "removed-held")
         near.run("repair")
     continue_copies()
     verify(memory, [*EARLIER, STAGE])

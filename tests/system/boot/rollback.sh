@@ -77,7 +77,7 @@ follow upgrade.md "Upgrade a cluster" 02
 
 install_everywhere old
 cp -L "$work/new/toystore" "$work/toystore-new"
-must $one "/run/work/toystore-new upgrade --json | grep '\"state\": \"unknown\".*\"can_roll_back\": true'"
+must $one "/run/work/toystore-new upgrade --json | grep '\"state\": \"held\".*\"can_roll_back\": true'"
 stage back
 install_everywhere new
 stage again
