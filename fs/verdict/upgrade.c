@@ -11,6 +11,13 @@ static bool holds_upgrade(const struct judged_member *member)
     return member->status != NULL && field_or(member->status->upgrade_held, false);
 }
 
+/* A node of an older release reports its hold file, but not `upgrade_held`, because it knows no
+ * newer version. Its hold takes effect as soon as it is upgraded. */
+static bool has_hold_file(const struct judged_member *member)
+{
+    return member->status != NULL && *field_or(member->status->upgrade_hold, "") != '\0';
+}
+
 void judge_upgrade_hold(struct judgement *judgement)
 {
     FOR_ITEMS (member, judgement->members)
@@ -117,7 +124,7 @@ struct upgrade upgrade_evaluate(const struct cluster_report *cluster)
         upgrade.has_silent_node |= member->is_storing && member->status == NULL;
         upgrade.has_lagging_member |=
             member->status != NULL && field_or(member->status->protocol, 0) < upgrade.active;
-        if (holds_upgrade(member))
+        if (has_hold_file(member))
             upgrade.state = UPGRADE_HELD;
         else if (upgrade.state == UPGRADE_AUTOMATIC && member->is_storing &&
                  (member->status == NULL || !member->status->upgrade_hold.is_known))

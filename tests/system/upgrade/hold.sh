@@ -28,6 +28,12 @@ ts 1 put tree/file old
 restart 1 --config "$work/etc/toystored.conf"
 comes_to_show 1 'state == "automatic" and can_roll_back and blockers == {"n2": "runs an older release"}'
 
+# The hold of a node that runs the older release counts, as after a rollback.
+touch "$work/d2/hold-upgrade"
+comes_to_show 1 "state == 'held' and holds == {'n1': '', 'n2': '$work/d2/hold-upgrade'}"
+rm "$work/d2/hold-upgrade"
+comes_to_show 1 'state == "automatic"'
+
 # A running node notices the file, and takes a path that it cannot check for a hold.
 mv "$work/etc" "$work/etc.away" && ln -s etc "$work/etc"
 comes_to_show 1 'state == "held" and "assumed" in holds["n1"]'
