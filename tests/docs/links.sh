@@ -22,8 +22,8 @@ search() {
     fi | xargs -0 grep -sIHnE "$@" --
 }
 
-for page in README.md node/README.md node/PROTOCOL.md node/protocol/*.md fs/README.md tests/README.md \
-    tests/bench/README.md man/*.md; do
+for page in README.md node/*.md node/protocol/*.md fs/*.md tests/README.md \
+    tests/bench/README.md tests/system/upgrade/differences.md man/*.md; do
     here=$(dirname "$page")
     while IFS='#' read -r target anchor; do
         [ -n "$target" ] && target=$here/$target || target=$page

@@ -37,13 +37,12 @@ while read -r option; do
     grep -qx "$option" <<<"$options" || fail "toystored.conf: there is no $option"
 done < <(sed -n 's/^#\([a-z0-9-]*\) = .*/\1/p' fs/service/toystored.conf)
 
-protocol=man/toystore-protocol.7
+protocol=man/toystore-protocol.7 member_methods=node/protocol/methods.md
 while IFS='|' read -r word meaning; do
-    grep -Fx -A 1 ".It $word" $protocol | grep -Fxq "$meaning" ||
-        fail "$protocol: status $word, \"$meaning\", is missing"
+    grep -Fx -A 1 ".It $word" $protocol | grep -Fxq "$meaning" || grep -qFx "| \`$word\` | $meaning |" $member_methods ||
+        fail "status $word, \"$meaning\", is neither in $protocol nor in $member_methods"
 done < <(sed -n 's/^STATUS([A-Z_]*, [0-9]*, "\([A-Z-]*\)", "\(.*\)")$/\1|\2/p' \
     include/toystore/status.def)
-member_methods=node/protocol/methods.md
 while read -r method; do
     grep -qE "^\.It Cm $method( |$)" $protocol || grep -qF "| \`$method\` |" $member_methods ||
         fail "method $method is neither in $protocol nor in $member_methods"

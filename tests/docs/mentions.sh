@@ -13,8 +13,8 @@ jansson.h
 EOF
 {
     grep -rhoHE --include='*.[ch]' --include='*.def' '^( ?\*|/\*|.*/\*).*' fs node tests include
-    grep -rHE '`' README.md fs/README.md node/README.md node/PROTOCOL.md node/protocol/*.md tests/README.md \
-        tests/bench/README.md man/*.md
+    grep -rHE '`' README.md fs/*.md node/*.md node/protocol/*.md tests/README.md \
+        tests/bench/README.md tests/system/upgrade/differences.md man/*.md
 } | grep -oE '^[^:]*:|[a-z][a-z0-9_./]*\.(c|h|def|sh|py)\b' | awk '/:$/ { from = $0; next } { print $0, from }' |
     sort -u >"$work/named"
 awk 'NR == FNR { path = $1; do { known[path] = 1 } while (sub(/^[^\/]*\//, "", path)); next }

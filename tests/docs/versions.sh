@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # versions.sh SOURCE: the table in protocol/versions.md#features-by-version says which protocol version allows what,
 # as features_by_version.def does.
-# The upgrade guide names the current release and its protocol version, and has the texts that the tests of old scripts cite.
+# The upgrade guide names the current release and its protocol version. The list of differences has the texts that the tests of
+# old scripts cite.
 # No other page of the manual names a protocol version.
 cd "$1" || exit 1
 if grep -niE '(^|[^-])protocol (versions? )?[0-9]' README.md man/*.md man/*.[178]; then
@@ -14,9 +15,9 @@ grep -qF "| $release | $newest |" man/upgrade.md ||
     { echo "man/upgrade.md has no row for release $release with protocol version $newest" && exit 1; }
 grep -q "^| [0-9.]* | $((newest - 1)) | .*(#from-" man/upgrade.md ||
     { echo "man/upgrade.md has no section for an upgrade from protocol version $((newest - 1))" && exit 1; }
-guide=$(tr -s ' \n' ' ' <man/upgrade.md)
+differences=$(tr -s ' \n' ' ' <tests/system/upgrade/differences.md)
 while read -r text; do
-    [[ $guide == *"$text"* ]] || { echo "man/upgrade.md lacks this text of accepted.txt: $text" && exit 1; }
+    [[ $differences == *"$text"* ]] || { echo "differences.md lacks this text of accepted.txt: $text" && exit 1; }
 done < <(grep '^ ' tests/system/upgrade/old_scripts/accepted.txt)
 # A description may end with a reference in parentheses, which is a link only in the table.
 without_reference() { sed -E 's/ \((\[|section |protocol\/).*\)$//'; }

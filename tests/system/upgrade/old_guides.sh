@@ -10,7 +10,7 @@ trap 'rm -rf "$source"' EXIT
 git -C "$here/../../.." archive "${release##*-}" | tar -x -C "$source" || exit
 cd "$source/tests/system/manual" || exit
 
-# The one accepted difference; old_scripts/accepted.txt ties it to its text in the guide.
+# The one accepted difference; old_scripts/accepted.txt ties it to its text in differences.md.
 [ "$1" != 5 ] || sed -i 's/toystore remove 10.0.0.2 --force --no-wait/& --accept-loss/' "$source/man/operations.md"
 # With --force, no release replaces a node before it has noticed the node's end.
 sed -i '/^destroy_machine 10.0.0.3$/a wait_for 60 sh -c "ssh 10.0.0.1 toystore members | grep 10.0.0.3 | grep -w dead" || die "not dead"' replace.sh

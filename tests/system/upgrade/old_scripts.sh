@@ -25,5 +25,5 @@ run new "$top" "$BUILD/fs:$BUILD/fs/cli"
 status=$?
 wait $! && [ $status = 0 ] || exit 1
 python3 -B "$here/old_scripts/manual.py" uncovered "$manual" "$results/old/calls" || status=1
-python3 -B "$here/old_scripts/compare.py" "$protocol" "$results"/{old,new} "$top/man/upgrade.md" || status=1
+python3 -B "$here/old_scripts/compare.py" "$protocol" "$results"/{old,new} "$here/differences.md" || status=1
 exit $status

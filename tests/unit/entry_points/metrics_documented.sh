@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# metrics_documented.sh SOURCE: toystore-metrics(7) lists every metric of metrics.def with its help text, and
+# metrics_documented.sh SOURCE: toystore-metrics(7) or node/REPORTS.md lists every metric of metrics.def with its help text, and
 # metrics.def has every number and flag of the reports that become metrics.
 set -u
 cd "$1" || exit 1
@@ -7,7 +7,8 @@ count=0 missing=0
 while IFS='|' read -r name help; do
     count=$((count + 1))
     grep -Fx -A 1 ".It Cm toystore_$name" man/toystore-metrics.7 | grep -Fxq "$help" && continue
-    printf 'toystore-metrics.7 lacks:\n.It Cm toystore_%s\n%s\n' "$name" "$help"
+    grep -qFx "| \`toystore_$name\` | $help |" node/REPORTS.md && continue
+    echo "neither toystore-metrics.7 nor node/REPORTS.md has toystore_$name: $help"
     missing=$((missing + 1))
 done < <(sed -n -e 's/^METRIC(\([a-z0-9_]*\), GAUGE, "\(.*\)")$/\1|\2/p' \
     -e 's/^METRIC(\([a-z0-9_]*\), COUNTER, "\(.*\)")$/\1_total|\2/p' \

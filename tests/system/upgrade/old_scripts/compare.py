@@ -1,7 +1,7 @@
-"""compare.py PROTOCOL OLD NEW GUIDE: compares the results of the steps in the directories OLD and NEW.
+"""compare.py PROTOCOL OLD NEW PAGE: compares the results of the steps in the directories OLD and NEW.
 
 Each difference must be in accepted.txt, and each entry of that file for PROTOCOL must occur, and have its text in
-the upgrade guide GUIDE. record.sh describes the results and the kinds of steps.
+the list of differences PAGE. record.sh describes the results and the kinds of steps.
 """
 import json
 import pathlib
@@ -87,7 +87,7 @@ def differences(old: Result, new: Result) -> Iterator[str]:
         yield from column_differences(old.output, new.output, old.kind == "fields")
 
 
-def failures(protocol: str, old_results: list[Result], new_results: list[Result], upgrade: str) -> Iterator[str]:
+def failures(protocol: str, old_results: list[Result], new_results: list[Result], listed: str) -> Iterator[str]:
     accepted = [entry for entry in read_accepted() if protocol in entry.protocols.split(",")]
     unused = set(accepted)
     for old, new in zip(old_results, new_results, strict=True):
@@ -100,15 +100,15 @@ def failures(protocol: str, old_results: list[Result], new_results: list[Result]
             if not entries:
                 yield line + (f" ({new.errors.strip()})" if old.status != new.status else "")
     yield from (f"an accepted difference no longer occurs: {entry.pattern}" for entry in unused)
-    yield from (f"the upgrade guide lacks the text: {entry.text}" for entry in accepted if entry.text not in upgrade)
+    yield from (f"differences.md lacks the text: {entry.text}" for entry in accepted if entry.text not in listed)
 
 
-def main(protocol: str, old: str, new: str, guide: str) -> str | None:
-    upgrade = " ".join(pathlib.Path(guide).read_text().split())
+def main(protocol: str, old: str, new: str, page: str) -> str | None:
+    listed = " ".join(pathlib.Path(page).read_text().split())
     old_results = read_results(old)
     print(f"compared {len(old_results)} steps")
     return "\n".join(f"FAIL: {failure}"
-                     for failure in failures(protocol, old_results, read_results(new), upgrade)) or None
+                     for failure in failures(protocol, old_results, read_results(new), listed)) or None
 
 
 sys.exit(main(*sys.argv[1:]))
