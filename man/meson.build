@@ -8,7 +8,7 @@ install_man(
 )
 install_data(
   'README.md', 'tutorial.md', 'concepts.md', 'deployment.md', 'operations.md', 's3.md', 's3-versions.md', 'minio.md',
-  's3-recovery.md', 'benchmarks.md', 'containers.md', 'upgrade.md',
+  's3-recovery.md', 'benchmarks.md', 'containers.md', 'upgrade.md', 'erase.md', 'users.md', 'nfs-on-zfs.md',
   'cluster.svg', 'status-page.png',
   install_dir: get_option('datadir') / 'doc/toystore',
 )

@@ -66,7 +66,7 @@ static void add_verdict(struct metrics_page *page, const struct cluster_view *vi
     add_gauge(page, "cluster_nodes_up", is_known, verdict->nodes_up,
               "Storage nodes in that layout that answer.");
     add_gauge(page, "cluster_copies", is_known, verdict->copies,
-              "Copies that the cluster keeps of each key.");
+              "Replicas that the cluster keeps of each key.");
     ADD_OPTIONAL_GAUGE(page, "cluster_full_percent", verdict->percent_full,
                        "Usage of the device in the cluster that will stop writes first.");
     ADD_OPTIONAL_GAUGE(

@@ -5,7 +5,7 @@
 # manual stays within its limit of words.
 set -u
 cd "$1" || exit 1
-failures=0 words_max=62300
+failures=0 words_max=56000
 fail() {
     echo "$*"
     failures=$((failures + 1))
@@ -24,7 +24,7 @@ done
 words=$(cat README.md man/*.md man/*.[178] | wc -w)
 [ "$words" -le $words_max ] || fail "the manual has $words words, over its limit of $words_max; remove what it says twice"
 
-for guide in deployment.md operations.md s3.md upgrade.md; do
+for guide in deployment.md erase.md operations.md s3.md upgrade.md; do
     headings=$(python3 tests/system/manual/guide.py procedures "man/$guide")
     [ -n "$headings" ] || fail "man/$guide has no procedures"
     while read -r heading; do

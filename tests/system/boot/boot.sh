@@ -56,7 +56,7 @@ for address in "${all[@]}"; do
 done
 on_each 'dpkg --install /run/work/old/*.deb' "${all[@]}"
 mount_disk $three toystore node
-follow deployment.md "Install with systemd"
+follow deployment.md "Install with systemd" '0[1-4]' # the old release has no setting for the quorum
 on $one ssh $client install -m 640 /dev/stdin /etc/toystore/secret '< /etc/toystore/secret' || die "no secret"
 instead_on="$one $client" follow deployment.md "Mount at boot (fstab)"
 mkdir "$work/files"

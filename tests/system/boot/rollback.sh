@@ -49,13 +49,12 @@ for address in "${all[@]}"; do
     must "$address" "rm -rf /etc/apt/{sources.list,sources.list.d/*,apt.conf.d/*} && dpkg --install /run/work/old/*.deb"
     [ "$address" = $client ] || must "$address" "printf 'partitions = 32\ns3 = 0.0.0.0:9000\n' >>$conf"
 done
-follow deployment.md "Install with systemd"
+follow deployment.md "Install with systemd" '0[1-4]' # the old release has no setting for the quorum
 for address in $four $client $far; do
     must $one "ssh $address install -m 640 -g toystore /dev/stdin /etc/toystore/secret </etc/toystore/secret"
 done
 must $far "echo 'host = $far' >>$conf && systemctl enable --now toystored && touch /etc/toystore/hold-upgrade"
 instead_on="$one $client" follow deployment.md "Mount at boot (fstab)"
-must $client "sed -i s/nofail/nofail,acl/ /etc/fstab && systemctl daemon-reload && systemctl restart /mnt/toy"
 must $client "mkfifo /run/lines && mkdir /mnt/delegate && mount.toystore /mnt/delegate --seed $one -o delegate"
 must $client "mkdir /mnt/far && mount.toystore /mnt/far --seed $far -o acl"
 must $client "systemd-run sh -c 'exec <>/run/lines >>/mnt/toy/open; flock 1; exec cat'"

@@ -41,7 +41,9 @@ deploy() {
     # Emulated machines share the host's processors. On a busy host, a call can take over 30 s.
     [ "$accelerator" != tcg ] || mount_options+=,timeout=120
     placeholders[_netdev]=$mount_options
-    follow deployment.md "Install with systemd"
+    follow deployment.md "Install with systemd" '0[1-4]'
+    # The old release has no setting for the quorum.
+    [ "${package:-}" = old ] || follow deployment.md "Install with systemd" 05
     instead_on="${writers[*]}" follow deployment.md "Mount at boot (fstab)"
     together sync_disks "${nodes[@]}"
     must $one 'mkdir /mnt/toy/writers'

@@ -4,6 +4,7 @@
 . "$(dirname "$0")/machines.sh"
 
 deploy
+on 10.0.0.1 toystore config quorum sloppy || die "cannot choose the sloppy quorum"
 new_machine 10.0.0.4
 follow operations.md "Add a node"
 on 10.0.0.1 toystore put notes.txt original || die "cannot write"

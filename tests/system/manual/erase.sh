@@ -64,7 +64,7 @@ for kind in "${!sizes[@]}"; do
         wait_for 30 is_on_all_machines "$file" || die "before the erasure, $file is only in: $(holders "$file")"
     done
     placeholders[passport]=$kind
-    follow operations.md "Erase a file everywhere"
+    follow erase.md "Erase a file everywhere"
     for file in "$kind".{1,2,3}; do
         left=$(holders "$file") && [ -z "$left" ] || fail "$file remains in: $left"
     done

@@ -82,6 +82,15 @@ follow operations.md "Import existing data" 02
 [ ! -s "$work/step.log" ] || fail "the repeated verification still finds differences"
 follow operations.md "Import existing data" 03
 
+# ---- the same over ssh, after the loss of a file and damage to another ----
+
+new_machine 10.0.0.20
+on 10.0.0.20 'mkdir /mnt/old && mount --bind /run/work/machine-10.0.0.1/mnt/old /mnt/old' || die "cannot move the source"
+in_store 'rm large' || die "cannot remove a file"
+damage small
+follow operations.md "Import over ssh"
+[ "$(awk '/^>/ { print $2 }' "$work/step.log")" = small ] || fail "rsync has not corrected exactly the damaged file"
+
 # ---- the result, on another machine and with other programs ----
 
 # A manifest leaves out its top directory, so each tree gets a parent of its own.

@@ -2,7 +2,7 @@
 # Simulated machines on which the tests run the guides' commands word for word.
 #
 # A machine is a network namespace on a shared bridge, and a mount namespace with its own /etc, /mnt,
-# /var/lib and /var/backups, prepared as the Debian package leaves them. bin/ has stand-ins for ssh, chattr and
+# /var/lib and /var/backups, prepared as the Debian package leaves them. bin/ has stand-ins for ssh, chattr, mail and
 # systemctl; tests/system/boot/ runs the real package under systemd.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../lib.sh"
@@ -43,7 +43,7 @@ on() { ssh "$@"; } # ADDRESS COMMAND
 # new_machine ADDRESS: a machine with the package installed and nothing started.
 new_machine() {
     local address=$1 root=$work/machine-$1 pid directory
-    mkdir -p "$root"/{mnt,var/backups,var/lib/toystore/node,etc/toystore}
+    mkdir -p "$root"/{mnt,var/backups,var/lib/toystore/node,etc/toystore,etc/cron.hourly}
     cp -a /etc/{alternatives,ld.so.cache,nsswitch.conf,hosts} "$root/etc" 2>/dev/null
     cp "$top/fs/service/toystored.conf" "$root/etc/toystore"
     # A user namespace may have only one user.

@@ -35,6 +35,6 @@ key=$(sed -n 's/^AWS_ACCESS_KEY_ID=//p' "$work/step.log"):$(sed -n 's/^AWS_SECRE
 on 10.0.0.2 "curl -sf --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u '$key' \
     http://10.0.0.1:9000/photos/2026/caption" | cmp -s - "$work/files/photos/2026/caption" || fail "S3 does not serve the file"
 
-follow operations.md "Change the replication factor"
-on 10.0.0.1 toystore config copies | grep -qw 5 || fail "the replication factor has not changed"
+follow operations.md "Change the number of replicas"
+on 10.0.0.1 toystore config copies | grep -qw 5 || fail "the number of replicas has not changed"
 files_are_intact 10.0.0.3
