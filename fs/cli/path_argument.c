@@ -274,6 +274,7 @@ bool path_argument_resolve_target(struct cli *cli, const struct command *command
         return true;
     if (!path_argument_resolve(cli, &creating, ret))
         return false;
+    assert(ret->key != NULL); /* the target is a required operand */
     if (!cli->recursive && ret->key[0] != '\0' && ret->typed[strlen(ret->typed) - 1] == '/')
         return refuse(cli, ret, EXIT_USAGE,
                       "the target is the name of the new file, but this path ends in a slash");

@@ -145,6 +145,7 @@ static int fetch_stretch(struct fetch *fetch, struct collector *collector)
     struct buf to = {0};
     if (collector->count > 0) {
         const struct fetched_row *rows = (const void *)buf_slice(&fetch->rows).data;
+        assert(rows != NULL);
         stretch.from = key_behind(&from, rows[collector->count - 1].key);
     }
     fetch->stop = scan_bound_find(rocks, stretch.space, stretch.from, stretch.to);

@@ -240,8 +240,8 @@ static bool same_lookups(const int directories[SIDES], struct difference *ret)
                 fstatat(directories[side], guess_names[i], &stat, AT_SYMLINK_NOFOLLOW) < 0 ? errno
                                                                                            : 0;
         if (errors[0] != errors[1]) {
-            differ(ret, "lookup", "%s: lstat says %s | %s", guess_names[i], strerror(errors[0]),
-                   strerror(errors[1]));
+            differ(ret, "lookup", "%s: lstat says %s | %s", guess_names[i],
+                   strerrordesc_np(errors[0]), strerrordesc_np(errors[1]));
             return false;
         }
     }
