@@ -45,8 +45,9 @@ struct fs_move {
     void *arg;
 };
 
-/* The steps, in order. After a concurrent change, the rename restarts at the second step. */
+/* The steps, in order. After a concurrent change, the rename restarts at move_read_source(). */
 static void move_on_protocol_known(void *arg, bool supported); /* all members must support it */
+static void move_publish_new_files(struct fs_move *move);
 static void move_read_source(struct fs_move *move);
 /* Restarts the reads once the rename lock is held. Only a move to another parent takes the lock. */
 static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn);
@@ -138,9 +139,41 @@ static void move_on_protocol_known(void *arg, bool supported)
 {
     struct fs_move *move = arg;
     if (supported)
-        move_read_source(move);
+        move_publish_new_files(move);
     else /* an older member does not support it; on -EXDEV, mv copies */
         move_finish(move, move->exchange ? -EINVAL : -EXDEV);
+}
+
+/* ---- publishing new files ----
+ *
+ * A rename gives a directory a new ctime, which must not be visible before the names that are older
+ * than it. A later publication would also raise the directory's mtime to that ctime. */
+
+static void publish_new_files_at(struct fs_move *move, struct slice key, waitq_fn *done)
+{
+    const struct inode *inode = inode_at(move->fs, key);
+    if (inode != NULL && is_directory(&inode->seen))
+        new_files_publish(move->fs, inode_prefix(inode), done, move);
+    else
+        done(move, 0);
+}
+
+static void move_on_target_published(void *arg, int error)
+{
+    (void)error;
+    move_read_source(arg);
+}
+
+static void move_on_source_published(void *arg, int error)
+{
+    struct fs_move *move = arg;
+    (void)error;
+    publish_new_files_at(move, move->to, move_on_target_published);
+}
+
+static void move_publish_new_files(struct fs_move *move)
+{
+    publish_new_files_at(move, move->from, move_on_source_published);
 }
 
 /* ---- reading both names ---- */

@@ -397,6 +397,30 @@ static void an_update_during_a_rename_keeps_a_utimes(void **state)
     }
 }
 
+/* The renamed directory is the source, and then the target of an exchange. */
+static void a_rename_before_a_publication_keeps_the_mtime(void **state)
+{
+    (void)state;
+    store.protocol = PROTOCOL_MOVES;
+    uint64_t directory = make_directory(other, FS_ROOT, "old");
+    for (char name[] = "a"; name[0] <= 'b'; name[0]++) {
+        pass_ms(1000);
+        fs_create(other, directory, name, 0644, O_WRONLY, user, keep, NULL);
+        assert_int_equal(ended(), 0);
+        uint64_t handle = last.answer.handle;
+        int64_t created_ns = mtime_ns(other, directory);
+        pass_ms(10);
+        if (name[0] == 'a')
+            fs_rename(other, FS_ROOT, "old", FS_ROOT, "renamed", 0, keep, NULL);
+        else
+            fs_rename(other, FS_ROOT, "d", FS_ROOT, "renamed", FS_RENAME_EXCHANGE, keep, NULL);
+        assert_int_equal(ended(), 0);
+        pass_ms(2000);
+        assert_int_equal(mtime_ns(other, directory), created_ns);
+        release(other, handle);
+    }
+}
+
 /* Makes a directory in "d" with `exported`, and expects that change to decide the mtime. */
 static void expect_mtime_of_change(uint64_t node, const char *name)
 {
@@ -554,6 +578,7 @@ int main(void)
                                        TEST(a_pending_update_keeps_a_later_utimes),
                                        TEST(a_late_publication_keeps_a_later_utimes),
                                        TEST(an_update_during_a_rename_keeps_a_utimes),
+                                       TEST(a_rename_before_a_publication_keeps_the_mtime),
                                        TEST(a_change_replaces_an_earlier_utimes),
                                        TEST(a_change_replaces_a_utimes_after_a_clock_step),
                                        TEST(a_change_and_a_chmod_are_no_utimes),
