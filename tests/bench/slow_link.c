@@ -71,6 +71,7 @@ static void take(struct way *way, uint64_t delay_ns)
             die("recv");
         return;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-optin.taint.TaintedAlloc): recv() returns at most FRAME_MAX */
     struct frame *frame = malloc(sizeof *frame + (size_t)size);
     if (frame == NULL)
         die("malloc");
